@@ -190,10 +190,10 @@ final class Asker {
         CompletableFuture<List<String>> users = talk.ask(Question.USERS, List.of(), RedisAsyncCommands::aclList);
         CompletableFuture<Equipment> equipment = users.thenCombine(text, Equipment::new);
         CompletableFuture<Map<String, String>> libraries =
-                info.thenCompose(told -> told.number("number_of_libraries", 0) > 0
+                info.thenCompose(fields -> fields.number("number_of_libraries", 0) > 0
                         ? talk.ask(Question.FUNCTIONS, Map.of(), Asker::libraries)
                         : CompletableFuture.completedFuture(Map.of()));
-        CompletableFuture<Fields> settings = info.thenCompose(told -> talk.settings(WriteCheck.undecided(told)));
+        CompletableFuture<Fields> settings = info.thenCompose(fields -> talk.settings(WriteCheck.undecided(fields)));
         CompletableFuture<Long> ahead =
                 talk.ask(Question.CLOCK, 0L, server -> server.time().thenApply(Asker::ahead));
         CompletableFuture<Set<String>> unknown = talk.ask(
@@ -298,9 +298,9 @@ final class Asker {
                 sentinel -> AdminConnection.dispatch(sentinel, new StatusOutput<>(UTF8), "SENTINEL", "CKQUORUM", group)
                         .thenApply(yes -> "")
                         .exceptionallyCompose(failure -> {
-                            String words = ErrorReplies.of(failure);
-                            return words != null && ErrorCode.of(words) == ErrorCode.NOQUORUM
-                                    ? CompletableFuture.completedFuture(words)
+                            String error = ErrorReplies.of(failure);
+                            return error != null && ErrorCode.of(error) == ErrorCode.NOQUORUM
+                                    ? CompletableFuture.completedFuture(error)
                                     : CompletableFuture.failedFuture(failure); // which says nothing about the quorum
                         }));
         return CompletableFuture.allOf(info, master, vote)

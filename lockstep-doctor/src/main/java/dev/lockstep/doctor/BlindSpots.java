@@ -75,7 +75,7 @@ final class BlindSpots {
                 continue;
             }
             Map<String, String> reasons = new LinkedHashMap<>();
-            facts.told()
+            facts.answersOfRunning()
                     .forEach(answers -> answers.refused().entrySet().stream()
                             .filter(refusal -> rule.needs().contains(refusal.getKey()))
                             .findFirst()

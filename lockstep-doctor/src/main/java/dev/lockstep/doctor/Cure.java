@@ -10,8 +10,8 @@ final class Cure {
     private final List<String> lines = new ArrayList<>();
 
     /** A server's words as a part of a sentence. A line break in them could begin a line that looks like a command. */
-    static String words(String told) {
-        return told.replaceAll("\\p{Cc}+", " ");
+    static String words(String reply) {
+        return reply.replaceAll("\\p{Cc}+", " ");
     }
 
     /** Adds a sentence, or lines for a shell that lose no data and change no limit, wherever a server dies among them. */

@@ -62,19 +62,25 @@ final class Interview {
                 .toList();
         List<CompletableFuture<Sentinel>> sentinels =
                 views.stream().map(view -> sentinel(view, questions, patient)).toList();
-        List<ShardServers> told = shards.stream().map(CompletableFuture::join).toList();
-        List<Sentinel> heard = sentinels.stream().map(CompletableFuture::join).toList();
+        List<ShardServers> shardAnswers =
+                shards.stream().map(CompletableFuture::join).toList();
+        List<Sentinel> sentinelAnswers =
+                sentinels.stream().map(CompletableFuture::join).toList();
         return new ObservedFacts(
                 deployment,
                 now,
                 new Topology(
-                        seen.version(), told.stream().map(ShardServers::shard).toList(), seen.unkeptPromises()),
+                        seen.version(),
+                        shardAnswers.stream().map(ShardServers::shard).toList(),
+                        seen.unkeptPromises()),
                 problem,
-                told,
-                heard,
+                shardAnswers,
+                sentinelAnswers,
                 Electorate.of(views),
-                doubts(told),
-                (patient && questions.contains(Question.SETTINGS) ? tried(told, heard) : TrialResults.NOTHING)
+                doubts(shardAnswers),
+                (patient && questions.contains(Question.SETTINGS)
+                                ? tried(shardAnswers, sentinelAnswers)
+                                : TrialResults.NOTHING)
                         .with(landings),
                 certificates.get(),
                 asker.isWithoutConfig());

@@ -62,7 +62,7 @@ record ObservedFacts(
     }
 
     /** Without the servers that are down, which have findings of their own. */
-    Stream<Answers> told() {
+    Stream<Answers> answersOfRunning() {
         return Stream.concat(
                 servers()
                         .filter(server ->
@@ -103,10 +103,10 @@ record ObservedFacts(
     }
 
     /** The primary that a replica's INFO or a sentinel's group names. */
-    private static Stream<NodeAddress> addresses(Fields told) {
+    private static Stream<NodeAddress> addresses(Fields fields) {
         return Stream.of(List.of("master_host", "master_port"), List.of("ip", "port"))
-                .filter(names -> !told.text(names.get(0)).isEmpty() && told.number(names.get(1), 0) > 0)
-                .map(names -> new NodeAddress(told.text(names.get(0)), (int) told.number(names.get(1), 0)));
+                .filter(names -> !fields.text(names.get(0)).isEmpty() && fields.number(names.get(1), 0) > 0)
+                .map(names -> new NodeAddress(fields.text(names.get(0)), (int) fields.number(names.get(1), 0)));
     }
 
     /** Without the servers that did not answer one of these questions. */

@@ -28,7 +28,8 @@ public record Report(
 
     /** @param given the deployment as the user named it */
     static Report of(Deployment given, List<Rule> rules, ObservedFacts facts, List<Finding> findings) {
-        int answered = (int) facts.told().filter(each -> !each.isNothing()).count();
+        int answered =
+                (int) facts.answersOfRunning().filter(each -> !each.isNothing()).count();
         List<Finding> pastable = findings.stream()
                 .map(finding -> finding.withCure(Rights.forAdmin(facts, finding.cure())))
                 .toList();

@@ -15,24 +15,24 @@ import java.util.TreeMap;
  */
 record SlotDoubts(Map<String, BitSet> open, Map<String, BitSet> disputed) {
 
-    /** @param told each node's table, by the node's address */
-    static SlotDoubts of(Map<String, SlotTable> told) {
-        Map<String, SlotTable> tables = new TreeMap<>(told);
+    /** @param reported each node's table, by the node's address */
+    static SlotDoubts of(Map<String, SlotTable> reported) {
+        Map<String, SlotTable> tables = new TreeMap<>(reported);
         Map<String, BitSet> open = new TreeMap<>();
         Map<String, BitSet> disputed = new TreeMap<>();
         BitSet borders = new BitSet();
-        tables.forEach((teller, table) -> {
+        tables.forEach((node, table) -> {
             table.borders().forEach(borders::set);
             if (!table.open().isEmpty()) {
-                open.put(teller, table.open());
+                open.put(node, table.open());
             }
         });
         borders.set(SlotRange.ALL.size());
         for (int slot = 0, end; (end = borders.nextSetBit(slot + 1)) > 0; slot = end) {
             String usual = usual(tables, slot);
-            for (Map.Entry<String, SlotTable> teller : tables.entrySet()) {
-                if (!usual.equals(String.valueOf(teller.getValue().owner(slot)))) {
-                    disputed.computeIfAbsent(teller.getKey(), t -> new BitSet()).set(slot, end);
+            for (Map.Entry<String, SlotTable> node : tables.entrySet()) {
+                if (!usual.equals(String.valueOf(node.getValue().owner(slot)))) {
+                    disputed.computeIfAbsent(node.getKey(), t -> new BitSet()).set(slot, end);
                 }
             }
         }
@@ -60,11 +60,11 @@ record SlotDoubts(Map<String, BitSet> open, Map<String, BitSet> disputed) {
 
     private static Map<String, BitSet> common(Map<String, BitSet> now, Map<String, BitSet> before) {
         Map<String, BitSet> common = new TreeMap<>();
-        now.forEach((teller, slots) -> {
+        now.forEach((node, slots) -> {
             BitSet both = (BitSet) slots.clone();
-            both.and(before.getOrDefault(teller, new BitSet()));
+            both.and(before.getOrDefault(node, new BitSet()));
             if (!both.isEmpty()) {
-                common.put(teller, both);
+                common.put(node, both);
             }
         });
         return common;

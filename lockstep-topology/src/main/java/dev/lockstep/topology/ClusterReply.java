@@ -6,4 +6,4 @@ package dev.lockstep.topology;
  * @param asked the address under which it was asked
  * @param askedAt when, in nanoseconds of the watcher's clock
  */
-record ClusterReply(NodeAddress asked, ClusterNodes said, long askedAt) {}
+record ClusterReply(NodeAddress asked, ClusterNodes map, long askedAt) {}

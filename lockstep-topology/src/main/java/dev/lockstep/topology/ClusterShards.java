@@ -44,7 +44,7 @@ final class ClusterShards implements Shards {
     private ShardRoster roster = ShardRoster.NONE;
 
     /** The input of a decision: the maps by the address that answered, and the addresses that take no connection. */
-    private record Heard(Map<NodeAddress, ClusterNodes> maps, Set<NodeAddress> deaf) {}
+    private record Heard(Map<NodeAddress, ClusterNodes> maps, Set<NodeAddress> disconnected) {}
 
     ClusterShards(ProbeContext context) {
         this.context = context;
@@ -62,7 +62,7 @@ final class ClusterShards implements Shards {
         for (ShardRoster.Seat seat : roster.seats()) {
             ShardWatch watch = watch(seat);
             boolean settled = watch.waited(now) || watch.members().stream().allMatch(NodeProbe::tried);
-            turned |= watch.decide(words(seat), 1, false, settled, now);
+            turned |= watch.decide(namedPrimary(seat), 1, false, settled, now);
         }
         due = Math.min(due, nodes.redial(probe -> ownsNothing() && isSeed(probe) && probe.reachable(), now));
         return turned ? now : due;
@@ -91,30 +91,30 @@ final class ClusterShards implements Shards {
 
     /** Decides the slots' owners again if a map has changed, or other nodes answer. Returns whether the decision has changed. */
     private boolean read(long now) {
-        List<ClusterReply> words = new ArrayList<>();
+        List<ClusterReply> replies = new ArrayList<>();
         Map<NodeAddress, ClusterNodes> maps = new HashMap<>();
-        Set<NodeAddress> deaf = new HashSet<>();
+        Set<NodeAddress> disconnected = new HashSet<>();
         for (NodeProbe probe : nodes.all()) {
-            ClusterReply word = probe.word();
-            if (word != null) {
-                words.add(word);
-                maps.put(word.asked(), word.said());
-            } else if (probe.deaf()) {
-                deaf.add(probe.address());
+            ClusterReply reply = probe.slotMapReply();
+            if (reply != null) {
+                replies.add(reply);
+                maps.put(reply.asked(), reply.map());
+            } else if (probe.isDisconnected()) {
+                disconnected.add(probe.address());
             }
         }
-        Heard heard = new Heard(maps, deaf);
+        Heard heard = new Heard(maps, disconnected);
         if (heard.equals(read)) {
             return false;
         }
         mappedAt = read.maps().isEmpty() && roster.seats().isEmpty() ? now : mappedAt;
         read = heard;
         SlotDecision before = decision;
-        decision = SlotDecision.of(before, words, deaf);
+        decision = SlotDecision.of(before, replies, disconnected);
         if (decision.equals(before)) {
             return false;
         }
-        context.names().are(aliases(words));
+        context.names().are(aliases(replies));
         moved(before);
         roster = ShardRoster.of(roster, decision);
         if (!decision.slots().equals(before.slots())) {
@@ -124,25 +124,25 @@ final class ClusterShards implements Shards {
     }
 
     /** The other addresses under which each node is known. A node's own report outranks those of others. */
-    private Map<NodeAddress, NodeAddress> aliases(List<ClusterReply> words) {
+    private Map<NodeAddress, NodeAddress> aliases(List<ClusterReply> replies) {
         Map<NodeAddress, NodeAddress> aliases = new HashMap<>();
-        for (ClusterReply word : words) {
-            word.said().nodes().stream().filter(node -> !node.own()).forEach(node -> alias(node, aliases));
+        for (ClusterReply reply : replies) {
+            reply.map().nodes().stream().filter(node -> !node.own()).forEach(node -> alias(node, aliases));
         }
         decision.nodes().values().forEach(node -> alias(node, aliases));
-        for (ClusterReply word : words) {
-            ClusterNode own = word.said().myself();
-            alias(own.at(word.asked(), null), aliases);
+        for (ClusterReply reply : replies) {
+            ClusterNode own = reply.map().myself();
+            alias(own.at(reply.asked(), null), aliases);
             alias(own, aliases);
         }
         decision.nodes().values().forEach(node -> aliases.remove(node.address()));
         return aliases;
     }
 
-    private void alias(ClusterNode told, Map<NodeAddress, NodeAddress> aliases) {
-        ClusterNode node = decision.nodes().get(told.id());
+    private void alias(ClusterNode reported, Map<NodeAddress, NodeAddress> aliases) {
+        ClusterNode node = decision.nodes().get(reported.id());
         if (node != null && node.address() != null) {
-            for (NodeAddress other : new NodeAddress[] {told.address(), told.alias()}) {
+            for (NodeAddress other : new NodeAddress[] {reported.address(), reported.alias()}) {
                 if (other != null) {
                     aliases.put(other, node.address());
                 }
@@ -173,8 +173,8 @@ final class ClusterShards implements Shards {
                 }
             }
         }
-        boolean anybody = listed.stream().anyMatch(address -> answers(nodes.get(address)));
-        if (!anybody || ownsNothing()) {
+        boolean anyAnswers = listed.stream().anyMatch(address -> answers(nodes.get(address)));
+        if (!anyAnswers || ownsNothing()) {
             listed.addAll(context.deployment().seeds());
         }
         for (ShardWatch watch : watches.values()) {
@@ -192,7 +192,7 @@ final class ClusterShards implements Shards {
         NodeProbe probe = nodes.get(node.address());
         ClusterNodes map = probe == null ? null : probe.map();
         return probe != null
-                && (probe.deaf() || (map != null && !map.myself().id().equals(node.id())));
+                && (probe.isDisconnected() || (map != null && !map.myself().id().equals(node.id())));
     }
 
     private static boolean answers(@Nullable NodeProbe probe) {
@@ -267,7 +267,7 @@ final class ClusterShards implements Shards {
     }
 
     /** The node that claims the shard's slots in the map, if its address is known. */
-    private List<NamedPrimary> words(ShardRoster.Seat seat) {
+    private List<NamedPrimary> namedPrimary(ShardRoster.Seat seat) {
         ClusterNode claimant = decision.nodes().get(seat.claimant());
         NodeAddress address = claimant == null ? null : claimant.address();
         return address == null ? List.of() : List.of(new NamedPrimary(address, seat.epoch()));

@@ -153,12 +153,12 @@ final class ClusterSwitchover {
         order(old, target);
         run.tell("Replica " + target + " was told to take over from " + old + " ...");
         NodePoll poll = new NodePoll(run, List.of(target, old));
-        boolean done =
-                poll.await(GIVEN_UP, told -> is(Role.PRIMARY, told.get(target)) && is(Role.REPLICA, told.get(old)));
+        boolean done = poll.await(
+                GIVEN_UP, answers -> is(Role.PRIMARY, answers.get(target)) && is(Role.REPLICA, answers.get(old)));
         Duration gap = Duration.ofNanos(run.now() - orderedAt);
-        ReplicationInfo promoted = poll.told().get(target);
+        ReplicationInfo promoted = poll.answers().get(target);
         if (!is(Role.PRIMARY, promoted) || promoted == null) {
-            throw failed(old, target, poll.told());
+            throw failed(old, target, poll.answers());
         }
         List<String> remarks = new ArrayList<>();
         if (!done) {
@@ -233,13 +233,13 @@ final class ClusterSwitchover {
         }
     }
 
-    private static boolean is(Role role, @Nullable ReplicationInfo told) {
-        return told != null && told.role() == role;
+    private static boolean is(Role role, @Nullable ReplicationInfo info) {
+        return info != null && info.role() == role;
     }
 
     private static SwitchoverException failed(
-            NodeAddress old, NodeAddress target, Map<NodeAddress, ReplicationInfo> told) {
-        boolean goesOn = is(Role.PRIMARY, told.get(old));
+            NodeAddress old, NodeAddress target, Map<NodeAddress, ReplicationInfo> answers) {
+        boolean goesOn = is(Role.PRIMARY, answers.get(old));
         String why = "The switchover failed: " + target + " has not become primary within " + GIVEN_UP.toSeconds()
                 + " s after CLUSTER FAILOVER, though it had accepted it; ";
         return goesOn

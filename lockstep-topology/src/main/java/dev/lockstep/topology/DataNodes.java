@@ -51,7 +51,7 @@ final class DataNodes {
         if (probe != null) {
             probe.link.retryNow();
             probe.suspect(now);
-            if (hasMoved && !probe.deaf()) {
+            if (hasMoved && !probe.isDisconnected()) {
                 moved.add(address);
             }
         }

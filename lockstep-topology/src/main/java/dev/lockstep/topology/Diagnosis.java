@@ -64,7 +64,9 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
 
     private static boolean names(SentinelProbe sentinel, NodeAddress primary) {
         SentinelAnswer answer = sentinel.answer();
-        return sentinel.reachable() && answer != null && answer.word().primary().equals(primary);
+        return sentinel.reachable()
+                && answer != null
+                && answer.named().primary().equals(primary);
     }
 
     TopologyException exception() {

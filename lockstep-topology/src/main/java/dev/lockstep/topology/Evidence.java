@@ -95,10 +95,10 @@ record Evidence(
             epochs.computeIfAbsent(word.primary(), a -> new ArrayList<>()).add(word.epoch());
         }
         for (Map.Entry<NodeAddress, List<Long>> named : epochs.entrySet()) {
-            List<Long> told = named.getValue();
-            if (told.size() >= needed) {
-                told.sort(Comparator.reverseOrder());
-                return new NamedPrimary(named.getKey(), told.get(needed - 1));
+            List<Long> ofNode = named.getValue();
+            if (ofNode.size() >= needed) {
+                ofNode.sort(Comparator.reverseOrder());
+                return new NamedPrimary(named.getKey(), ofNode.get(needed - 1));
             }
         }
         return null;

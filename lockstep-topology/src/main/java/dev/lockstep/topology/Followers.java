@@ -21,10 +21,10 @@ record Followers(SwitchoverRun run, NodeAddress primary, Collection<NodeAddress>
 
     /** One sentence for each node that does not follow the primary yet. */
     List<String> missing() {
-        ReplicationInfo leads = told(primary);
+        ReplicationInfo leads = replication(primary);
         List<String> missing = new ArrayList<>();
         for (NodeAddress node : nodes) {
-            ReplicationInfo copy = told(node);
+            ReplicationInfo copy = replication(node);
             boolean follows = leads != null
                     && copy != null
                     && copy.role() == Role.REPLICA
@@ -39,10 +39,10 @@ record Followers(SwitchoverRun run, NodeAddress primary, Collection<NodeAddress>
 
     /** The nodes that have long tried to follow, in vain; not those that are late or receive a full copy. Call it after a wait. */
     Set<NodeAddress> shutOut() {
-        ReplicationInfo leads = told(primary);
+        ReplicationInfo leads = replication(primary);
         Set<NodeAddress> out = new TreeSet<>();
         for (NodeAddress node : nodes) {
-            ReplicationInfo copy = told(node);
+            ReplicationInfo copy = replication(node);
             boolean tries = copy != null
                     && copy.role() == Role.REPLICA
                     && !copy.linkUp()
@@ -68,7 +68,7 @@ record Followers(SwitchoverRun run, NodeAddress primary, Collection<NodeAddress>
         return out;
     }
 
-    private @Nullable ReplicationInfo told(NodeAddress node) {
+    private @Nullable ReplicationInfo replication(NodeAddress node) {
         try {
             return run.replication(node);
         } catch (RedisException e) {

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param name under which the sentinels know the primary
  * @param primary the verified primary
- * @param told the INFO of each data node that answered, the primary included
+ * @param answers the INFO of each data node that answered, the primary included
  * @param silent why other data nodes and sentinels did not answer, by their addresses
  * @param unreached the silent data nodes that did not even send an error reply
  * @param sentinels the sentinels that answered
@@ -22,14 +22,14 @@ import org.jspecify.annotations.Nullable;
 record GroupState(
         String name,
         NodeAddress primary,
-        Map<NodeAddress, ReplicationInfo> told,
+        Map<NodeAddress, ReplicationInfo> answers,
         Map<NodeAddress, String> silent,
         Set<NodeAddress> unreached,
         List<SentinelState> sentinels,
         RedisCli cli) {
 
     GroupState {
-        told = Map.copyOf(told);
+        answers = Map.copyOf(answers);
         silent = Map.copyOf(silent);
         unreached = Set.copyOf(unreached);
         sentinels = List.copyOf(sentinels);
@@ -68,7 +68,7 @@ record GroupState(
     /** The primary and the replicas that have a link to theirs. */
     Set<NodeAddress> connected() {
         Set<NodeAddress> nodes = new TreeSet<>();
-        told.forEach((node, info) -> {
+        answers.forEach((node, info) -> {
             if (info.linkUp()) {
                 nodes.add(node);
             }
@@ -79,7 +79,7 @@ record GroupState(
     /** What a replica says of its own priority; null if it does not answer. */
     @Nullable
     Integer priority(NodeAddress replica) {
-        ReplicationInfo info = told.get(replica);
+        ReplicationInfo info = answers.get(replica);
         return info == null ? null : info.priority();
     }
 
@@ -101,7 +101,7 @@ record GroupState(
                     .toList();
             boolean dead = !seen.isEmpty()
                     && seen.stream().allMatch(each -> each.flags().contains("s_down"));
-            if (dead && !sentinel.tilt() && told.containsKey(replica)) {
+            if (dead && !sentinel.tilt() && answers.containsKey(replica)) {
                 return sentinel;
             }
         }
@@ -114,7 +114,7 @@ record GroupState(
 
     /** Whether the replica was not reached although its primary hears from it. It may only have been busy. */
     boolean isBusy(NodeAddress replica) {
-        ReplicationInfo leads = told.get(primary);
+        ReplicationInfo leads = answers.get(primary);
         return leads != null && unreached.contains(replica) && AnnouncedAddress.isInStep(leads, replica);
     }
 

@@ -80,9 +80,9 @@ final class Handover {
         long pausedAt = run.now();
         Position last = pause();
         NodePoll poll = new NodePoll(run, candidates);
-        if (!poll.await(CATCH_UP, told -> candidates.stream().allMatch(copy -> has(told.get(copy), last)))) {
+        if (!poll.await(CATCH_UP, answers -> candidates.stream().allMatch(copy -> has(answers.get(copy), last)))) {
             throw failed("not every replica had applied everything " + CATCH_UP.toMillis()
-                    + " ms after writes were held back: " + standing(poll.told(), last)
+                    + " ms after writes were held back: " + standing(poll.answers(), last)
                     + "; try again when they lag less");
         }
         run.tell("Writes are held back at " + last.brief()
@@ -133,10 +133,10 @@ final class Handover {
                 && copy.position().offset() >= last.offset();
     }
 
-    private String standing(Map<NodeAddress, ReplicationInfo> told, Position last) {
+    private String standing(Map<NodeAddress, ReplicationInfo> answers, Position last) {
         List<String> each = new ArrayList<>();
         for (NodeAddress candidate : decision.candidates()) {
-            ReplicationInfo info = told.get(candidate);
+            ReplicationInfo info = answers.get(candidate);
             each.add(candidate + " is at "
                     + (info == null ? "an unknown place" : info.position().brief()));
         }
@@ -150,10 +150,10 @@ final class Handover {
         CompletableFuture<String> order = sentinel.send("SENTINEL", "FAILOVER", group.name());
         poll.await(
                 PROMOTION,
-                told -> successor(told, last) != null
+                answers -> successor(answers, last) != null
                         || order.isCompletedExceptionally()
                         || (!order.isDone() && run.now() - orderedAt > ORDER_ANSWERED.toNanos()));
-        Map.Entry<NodeAddress, ReplicationInfo> next = successor(poll.told(), last);
+        Map.Entry<NodeAddress, ReplicationInfo> next = successor(poll.answers(), last);
         if (next != null) {
             return next;
         }
@@ -175,8 +175,8 @@ final class Handover {
     }
 
     private static Map.@Nullable Entry<NodeAddress, ReplicationInfo> successor(
-            Map<NodeAddress, ReplicationInfo> told, Position last) {
-        for (Map.Entry<NodeAddress, ReplicationInfo> each : told.entrySet()) {
+            Map<NodeAddress, ReplicationInfo> answers, Position last) {
+        for (Map.Entry<NodeAddress, ReplicationInfo> each : answers.entrySet()) {
             boolean continues = last.history().equals(each.getValue().parentHistory());
             if (each.getValue().role() == Role.PRIMARY && continues) {
                 return Map.entry(each.getKey(), each.getValue());
@@ -226,9 +226,9 @@ final class Handover {
 
     /** Makes a replica that was promoted meanwhile follow the old primary again. It has no writes, since no client was sent there. */
     private void takeBack(NodePoll poll, Position last) {
-        if (poll.await(LAST_LOOK, told -> successor(told, last) != null)) {
+        if (poll.await(LAST_LOOK, answers -> successor(answers, last) != null)) {
             NodeAddress stray =
-                    Objects.requireNonNull(successor(poll.told(), last)).getKey();
+                    Objects.requireNonNull(successor(poll.answers(), last)).getKey();
             NodeAddress leader = group.announced(group.primary());
             run.insist(DEMOTION, () -> follow(run.dataNode(stray), leader));
         }

@@ -50,9 +50,9 @@ public record Node(
     /** Its address, role, position and what is wrong with it, for people. */
     @Override
     public String toString() {
-        String told = info == null
+        String state = info == null
                 ? ""
                 : " " + info.role() + " " + info.position().brief() + (info.linkUp() ? "" : " link down");
-        return address + told + (problem == null ? "" : " (" + problem + ")");
+        return address + state + (problem == null ? "" : " (" + problem + ")");
     }
 }

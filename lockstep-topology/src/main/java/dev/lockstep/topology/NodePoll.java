@@ -17,7 +17,7 @@ final class NodePoll {
     private final SwitchoverRun run;
     private final Collection<NodeAddress> nodes;
     private final Map<NodeAddress, CompletableFuture<String>> asked = new HashMap<>();
-    private final Map<NodeAddress, ReplicationInfo> told = new HashMap<>();
+    private final Map<NodeAddress, ReplicationInfo> answers = new HashMap<>();
 
     NodePoll(SwitchoverRun run, Collection<NodeAddress> nodes) {
         this.run = run;
@@ -28,7 +28,7 @@ final class NodePoll {
     boolean await(Duration bound, Predicate<Map<NodeAddress, ReplicationInfo>> wanted) {
         return run.await(bound, () -> {
             nodes.forEach(this::turn);
-            return wanted.test(told);
+            return wanted.test(answers);
         });
     }
 
@@ -39,7 +39,7 @@ final class NodePoll {
         }
         if (answer != null && !answer.isCompletedExceptionally()) {
             try {
-                told.put(node, run.read(answer.join()));
+                answers.put(node, run.read(answer.join()));
             } catch (IllegalArgumentException e) {
                 LOG.debug("{} said something strange", node, e); // it is asked again
             }
@@ -48,7 +48,7 @@ final class NodePoll {
     }
 
     /** The latest answer of each node that has answered. */
-    Map<NodeAddress, ReplicationInfo> told() {
-        return told;
+    Map<NodeAddress, ReplicationInfo> answers() {
+        return answers;
     }
 }

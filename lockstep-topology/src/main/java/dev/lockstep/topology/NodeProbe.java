@@ -98,7 +98,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
                 context.pace().reports() != null && (urgent || suspected) && info() != null
                         ? AdminConnection.text(commands, "INFO", "persistence")
                         : CompletableFuture.completedFuture("");
-        CompletableFuture<@Nullable String> held = data != null && identified && saysPrimary()
+        CompletableFuture<@Nullable String> aboutData = data != null && identified && saysPrimary()
                 ? data.ask(commands, version, now)
                 : CompletableFuture.completedFuture(null);
         boolean wanted = context.cluster() && (urgent || suspected || mapNow);
@@ -117,7 +117,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
                 && before != null
                 && before.role() == Role.REPLICA
                 && context.deployment().mode() != Deployment.Mode.STANDALONE;
-        return CompletableFuture.allOf(replication, persistence, server, counted, held, nodes, preferred)
+        return CompletableFuture.allOf(replication, persistence, server, counted, aboutData, nodes, preferred)
                 .thenCompose(done -> hurried
                         ? CompletableFuture.<@Nullable Abilities>completedFuture(null)
                         : abilities(connection, replication.join(), server.join(), process, known))
@@ -126,7 +126,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
                         persistence.join(),
                         server.join(),
                         counted.join(),
-                        held.join(),
+                        aboutData.join(),
                         nodes.join(),
                         preferred.join(),
                         offered));
@@ -195,8 +195,8 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
                     refusal == null ? "no reply" : refusal.getMessage());
             return PreferredHosts.NONE;
         }
-        PreferredHosts told = PreferredHosts.parse(slots);
-        return told.isEmpty() ? null : told;
+        PreferredHosts parsed = PreferredHosts.parse(slots);
+        return parsed.isEmpty() ? null : parsed;
     }
 
     @Override
@@ -291,10 +291,10 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
         problemOfMode = Problem.ofMode(mode, context.cluster());
     }
 
-    private void accept(ClusterNodes told, @Nullable PreferredHosts preferred) {
+    private void accept(ClusterNodes reply, @Nullable PreferredHosts preferred) {
         mapAskedAt = polledAt();
         mapNow = false;
-        Set<ClusterNodes.Place> places = told.places();
+        Set<ClusterNodes.Place> places = reply.places();
         if (preferred != null) {
             hosts = context.shared().of(preferred);
             placesOfHosts = context.shared().of(places);
@@ -302,7 +302,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
             placesOfHosts = null;
             mapNow = true;
         }
-        ClusterNodes seen = told.reached(hosts, address, context.deployment().addressTranslation());
+        ClusterNodes seen = reply.reached(hosts, address, context.deployment().addressTranslation());
         // Most replies equal the last one, and an equal map needs no new decision.
         if (!seen.equals(map)) {
             map = new ClusterNodes(
@@ -358,7 +358,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
     }
 
     /** Whether the node takes no connection, or the last one was lost. That is worse than a late answer. */
-    boolean deaf() {
+    boolean isDisconnected() {
         return tried() && link.connection() == null;
     }
 
@@ -450,7 +450,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
 
     /** The node's present slot map; null if the node does not answer. */
     @Nullable
-    ClusterReply word() {
+    ClusterReply slotMapReply() {
         return map == null || !reachable() ? null : new ClusterReply(address, map, mapAskedAt);
     }
 
@@ -463,10 +463,10 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
         if (standing != null && standing.told() == null && map != null) {
             role = map.myself().primary() ? Role.PRIMARY : Role.REPLICA;
         }
-        boolean halved = context.cluster()
+        boolean mapDisagrees = context.cluster()
                 && role == Role.PRIMARY
                 && (map == null || !map.myself().primary());
-        return new NodeState(address, role, info(), reachable() && !halved, askedAt, primarySince);
+        return new NodeState(address, role, info(), reachable() && !mapDisagrees, askedAt, primarySince);
     }
 
     Node node() {

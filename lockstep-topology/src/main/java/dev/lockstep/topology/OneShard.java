@@ -154,7 +154,7 @@ final class OneShard implements Shards {
         Set<NodeAddress> named = sentinels == null ? Set.of() : sentinels.dataNodes();
         for (NodeProbe probe : nodes.all()) {
             String runId = probe.runId();
-            if (runId == null || probe.deaf()) {
+            if (runId == null || probe.isDisconnected()) {
                 processes.remove(probe.address());
             } else {
                 processes.put(probe.address(), runId);

@@ -16,7 +16,7 @@ final class Outage {
 
     private static final double NANOS_PER_SECOND = 1e9;
 
-    private boolean told;
+    private boolean logged;
     private long since;
 
     /**
@@ -35,14 +35,14 @@ final class Outage {
      */
     @Nullable
     Line look(boolean answers, long lastSeen, Supplier<String> why, long now) {
-        if (answers && told) {
-            told = false;
+        if (answers && logged) {
+            logged = false;
             double seconds = (now - since) / NANOS_PER_SECOND;
             return new Line(
                     false, String.format(Locale.ROOT, "has a primary that answers again, after %.1f s", seconds));
         }
-        if (!answers && !told && now - lastSeen >= WORTH_TELLING) {
-            told = true;
+        if (!answers && !logged && now - lastSeen >= WORTH_TELLING) {
+            logged = true;
             since = lastSeen;
             return new Line(true, why.get());
         }

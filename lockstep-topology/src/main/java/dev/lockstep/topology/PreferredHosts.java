@@ -42,8 +42,8 @@ record PreferredHosts(Map<String, String> hosts, boolean byName, boolean unknown
         boolean unknown = false;
         for (Object range : slots) {
             List<?> words = range instanceof List<?> list ? list : List.of();
-            for (Object told : words.subList(Math.min(FIRST_NODE, words.size()), words.size())) {
-                if (told instanceof List<?> node && node.size() > ID && node.get(ID) instanceof String id) {
+            for (Object element : words.subList(Math.min(FIRST_NODE, words.size()), words.size())) {
+                if (element instanceof List<?> node && node.size() > ID && node.get(ID) instanceof String id) {
                     Object host = node.get(0);
                     hosts.put(id, host instanceof String known ? known : "");
                     unknown |= host == null;
@@ -68,22 +68,22 @@ record PreferredHosts(Map<String, String> hosts, boolean byName, boolean unknown
      * @param translation outranks the preferred host: a user who translates a node's IP address knows how to reach it
      */
     ClusterNode placed(ClusterNode node, NodeAddress asked, UnaryOperator<NodeAddress> translation) {
-        NodeAddress told = node.address();
-        if (told == null) {
+        NodeAddress element = node.address();
+        if (element == null) {
             return node;
         }
-        NodeAddress plain = translation.apply(told);
+        NodeAddress plain = translation.apply(element);
         NodeAddress named = node.alias() == null ? null : translation.apply(node.alias());
         String host = host(node);
-        if (host == null || !plain.equals(told)) {
+        if (host == null || !plain.equals(element)) {
             return node.at(plain, named);
         }
         if (host.isEmpty()) {
-            NodeAddress beside = node.own() ? asked : new NodeAddress(asked.host(), told.port());
+            NodeAddress beside = node.own() ? asked : new NodeAddress(asked.host(), element.port());
             boolean taken = !node.own() && beside.equals(asked); // two hosts that use the same port
             return taken ? node.at(plain, named) : node.at(beside, plain);
         }
-        NodeAddress preferred = translation.apply(new NodeAddress(host, told.port()));
+        NodeAddress preferred = translation.apply(new NodeAddress(host, element.port()));
         return preferred.equals(plain) ? node.at(plain, named) : node.at(preferred, plain);
     }
 

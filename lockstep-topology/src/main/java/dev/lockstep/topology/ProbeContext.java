@@ -26,9 +26,9 @@ record ProbeContext(
         Pace pace,
         boolean needsHistory) {
 
-    /** The main address, after translation, of a node that servers announce as {@code told}. */
-    NodeAddress reached(NodeAddress told) {
-        return names.known(deployment.addressTranslation().apply(told));
+    /** The main address, after translation, of a node that servers announce as {@code announced}. */
+    NodeAddress reached(NodeAddress announced) {
+        return names.known(deployment.addressTranslation().apply(announced));
     }
 
     long socketTimeout() {

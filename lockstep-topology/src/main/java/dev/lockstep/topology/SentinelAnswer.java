@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 record SentinelAnswer(
         @Nullable String id,
-        NamedPrimary word,
+        NamedPrimary named,
         String flags,
         List<NodeAddress> replicas,
         Set<NodeAddress> barred,

@@ -100,8 +100,8 @@ final class SentinelGroup {
         for (SentinelProbe probe : answering()) {
             SentinelAnswer answer = probe.answer();
             if (answer != null && probe.id() != null) {
-                NamedPrimary word = answer.word();
-                words.put(probe.id(), new NamedPrimary(context.names().known(word.primary()), word.epoch()));
+                NamedPrimary named = answer.named();
+                words.put(probe.id(), new NamedPrimary(context.names().known(named.primary()), named.epoch()));
             }
         }
         return new ArrayList<>(words.values());
@@ -123,7 +123,7 @@ final class SentinelGroup {
     /** Remembers the sentinels that name this verified primary, and the sentinels that they list. */
     void meet(NodeAddress primary) {
         for (SentinelAnswer answer : answers()) {
-            if (context.names().known(answer.word().primary()).equals(primary)) {
+            if (context.names().known(answer.named().primary()).equals(primary)) {
                 met.addAll(answer.ids());
             }
         }
@@ -156,7 +156,7 @@ final class SentinelGroup {
     Set<NodeAddress> dataNodes() {
         Set<NodeAddress> nodes = new HashSet<>();
         for (SentinelAnswer answer : answers()) {
-            nodes.add(context.names().known(answer.word().primary()));
+            nodes.add(context.names().known(answer.named().primary()));
             answer.replicas().forEach(replica -> nodes.add(context.names().known(replica)));
         }
         return nodes;

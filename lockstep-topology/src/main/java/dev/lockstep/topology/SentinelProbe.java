@@ -121,8 +121,8 @@ final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnection<Stri
                 address,
                 reachable(),
                 problem == null ? null : problem.text(),
-                answer == null ? null : answer.word().primary(),
-                answer == null ? -1 : answer.word().epoch(),
+                answer == null ? null : answer.named().primary(),
+                answer == null ? -1 : answer.named().epoch(),
                 answer == null ? "" : answer.flags(),
                 answer == null ? 0 : answer.replicas().size(),
                 answer == null ? 0 : answer.others().size() + answer.nowhere());

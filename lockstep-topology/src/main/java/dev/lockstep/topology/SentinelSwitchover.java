@@ -126,7 +126,7 @@ final class SentinelSwitchover {
     }
 
     private GroupState look() {
-        Map<NodeAddress, ReplicationInfo> told = new HashMap<>();
+        Map<NodeAddress, ReplicationInfo> answers = new HashMap<>();
         Map<NodeAddress, RedisException> silent = new HashMap<>();
         List<SentinelState> sentinels = new ArrayList<>();
         Set<NodeAddress> nodes = new HashSet<>();
@@ -142,36 +142,36 @@ final class SentinelSwitchover {
             throw SwitchoverException.refused(name + " has no primary now; try again when it has one");
         }
         nodes.add(primary.address());
-        nodes.forEach(node -> look(node, silent, () -> told.put(node, run.replication(node))));
-        callByOneName(primary.address(), told);
+        nodes.forEach(node -> look(node, silent, () -> answers.put(node, run.replication(node))));
+        callByOneName(primary.address(), answers);
         if (between != null) {
             UnaryOperator<NodeAddress> through = address -> address.equals(between) ? primary.address() : address;
-            told.replaceAll((node, info) -> info.role() == Role.REPLICA ? info.translated(through) : info);
+            answers.replaceAll((node, info) -> info.role() == Role.REPLICA ? info.translated(through) : info);
         }
         Map<NodeAddress, String> reasons = new HashMap<>();
         silent.forEach((server, failure) -> reasons.put(server, String.valueOf(failure.getMessage())));
         silent.values().removeIf(RedisCommandExecutionException.class::isInstance);
         RedisCli cli = RedisCli.of(run.watcher().deployment());
-        return new GroupState(name, primary.address(), told, reasons, silent.keySet(), sentinels, cli);
+        return new GroupState(name, primary.address(), answers, reasons, silent.keySet(), sentinels, cli);
     }
 
     /**
      * Replicas may follow their primary by a host name while the sentinels report its IP address. If the primary does not list such a
      * replica, the run id at that host name decides.
      */
-    private void callByOneName(NodeAddress primary, Map<NodeAddress, ReplicationInfo> told) {
-        ReplicationInfo leads = told.get(primary);
+    private void callByOneName(NodeAddress primary, Map<NodeAddress, ReplicationInfo> answers) {
+        ReplicationInfo leads = answers.get(primary);
         Set<NodeAddress> others = new HashSet<>();
-        told.forEach((node, info) -> {
+        answers.forEach((node, info) -> {
             boolean clear = info.primary() == null
-                    || told.containsKey(info.primary())
+                    || answers.containsKey(info.primary())
                     || (leads != null && ReplicaCheck.isOf(primary, leads, node, info));
             if (!clear) {
                 others.add(info.primary());
             }
         });
         others.removeIf(other -> !run.isSame(other, primary));
-        told.replaceAll((node, info) -> info.translated(address -> others.contains(address) ? primary : address));
+        answers.replaceAll((node, info) -> info.translated(address -> others.contains(address) ? primary : address));
     }
 
     /** Tries again for a moment: sentinels cut the connections of those that they have just reconfigured. */

@@ -65,44 +65,46 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
         nodes = Map.copyOf(nodes);
     }
 
-    /** @param deaf addresses to which no connection can be made now */
-    static SlotDecision of(SlotDecision before, List<ClusterReply> heard, Set<NodeAddress> deaf) {
+    /** @param disconnected addresses to which no connection can be made now */
+    static SlotDecision of(SlotDecision before, List<ClusterReply> heard, Set<NodeAddress> disconnected) {
         List<ClusterReply> withSlots =
                 heard.stream().filter(SlotDecision::knowsSlots).toList();
         // Nodes without any slot are no cluster to be loyal to: a seed may have led to a node that has just been
         // replaced.
         boolean begins = before.slots.claims().isEmpty() && !withSlots.isEmpty();
-        return begins ? next(NONE, withSlots, deaf) : next(before, heard, deaf);
+        return begins ? next(NONE, withSlots, disconnected) : next(before, heard, disconnected);
     }
 
-    private static boolean knowsSlots(ClusterReply word) {
-        return word.said().nodes().stream().anyMatch(node -> !node.slots().isEmpty());
+    private static boolean knowsSlots(ClusterReply reply) {
+        return reply.map().nodes().stream().anyMatch(node -> !node.slots().isEmpty());
     }
 
-    private static SlotDecision next(SlotDecision before, List<ClusterReply> heard, Set<NodeAddress> deaf) {
-        List<ClusterReply> words = members(before, heard);
+    private static SlotDecision next(SlotDecision before, List<ClusterReply> heard, Set<NodeAddress> disconnected) {
+        List<ClusterReply> replies = members(before, heard);
         Map<String, List<Statement>> statements = new LinkedHashMap<>();
         Set<String> listed = new HashSet<>();
-        for (ClusterReply word : words) {
-            for (ClusterNode node : word.said().nodes()) {
-                statements.computeIfAbsent(node.id(), id -> new ArrayList<>()).add(new Statement(node, word.askedAt()));
-                if (!node.own() || words.size() == 1) {
+        for (ClusterReply reply : replies) {
+            for (ClusterNode node : reply.map().nodes()) {
+                statements
+                        .computeIfAbsent(node.id(), id -> new ArrayList<>())
+                        .add(new Statement(node, reply.askedAt()));
+                if (!node.own() || replies.size() == 1) {
                     listed.add(node.id());
                 }
             }
         }
         Map<String, ClusterNode> claims = new HashMap<>();
         Map<String, ClusterNode> nearest = new HashMap<>();
-        statements.forEach((id, said) -> {
-            claims.put(id, best(said, BY_EPOCH));
-            nearest.put(id, best(said, BY_NEARNESS));
+        statements.forEach((id, aboutIt) -> {
+            claims.put(id, best(aboutIt, BY_EPOCH));
+            nearest.put(id, best(aboutIt, BY_NEARNESS));
         });
         boolean informed = informed(claims, nearest);
-        SlotMap slots = slots(before.slots, claims, own(words), informed);
+        SlotMap slots = slots(before.slots, claims, own(replies), informed);
         // A node that only lists itself was removed, unless it owns slots, or no other node answers.
         Set<String> members = new HashSet<>(listed);
         members.addAll(slots.byOwner().keySet());
-        Places places = new Places(words, deaf);
+        Places places = new Places(replies, disconnected);
         Map<String, ClusterNode> nodes = new HashMap<>();
         before.nodes.forEach((id, node) -> {
             if (!informed || members.contains(id)) {
@@ -117,28 +119,30 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
         return new SlotDecision(slots, nodes, informed);
     }
 
-    private static ClusterNode best(List<Statement> said, Comparator<Statement> order) {
-        return said.stream().max(order).orElseThrow().node();
+    private static ClusterNode best(List<Statement> aboutIt, Comparator<Statement> order) {
+        return aboutIt.stream().max(order).orElseThrow().node();
     }
 
     /** The replies of the nodes that belong to the cluster of the previous decision. */
     private static List<ClusterReply> members(SlotDecision before, List<ClusterReply> heard) {
         Set<String> known = new HashSet<>(before.slots.byOwner().keySet());
-        if (heard.stream().noneMatch(word -> known.contains(word.said().myself().id()))) {
+        if (heard.stream()
+                .noneMatch(reply -> known.contains(reply.map().myself().id()))) {
             known.addAll(before.nodes.keySet());
         }
-        if (heard.stream().noneMatch(word -> known.contains(word.said().myself().id()))) {
+        if (heard.stream()
+                .noneMatch(reply -> known.contains(reply.map().myself().id()))) {
             return heard;
         }
         List<ClusterReply> trusted = new ArrayList<>();
         List<ClusterReply> others = new ArrayList<>(heard);
         for (boolean grown = true; grown; ) {
             grown = false;
-            for (ClusterReply word : List.copyOf(others)) {
-                if (known.contains(word.said().myself().id())) {
-                    others.remove(word);
-                    trusted.add(word);
-                    word.said().nodes().forEach(node -> known.add(node.id()));
+            for (ClusterReply reply : List.copyOf(others)) {
+                if (known.contains(reply.map().myself().id())) {
+                    others.remove(reply);
+                    trusted.add(reply);
+                    reply.map().nodes().forEach(node -> known.add(node.id()));
                     grown = true;
                 }
             }
@@ -147,11 +151,11 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
     }
 
     /** The reply of each node that answers; the latest one if a node is polled at two addresses. */
-    private static Map<String, ClusterNodes> own(List<ClusterReply> words) {
+    private static Map<String, ClusterNodes> own(List<ClusterReply> replies) {
         Map<String, ClusterNodes> own = new HashMap<>();
-        words.stream()
+        replies.stream()
                 .sorted(Comparator.comparingLong(ClusterReply::askedAt))
-                .forEach(word -> own.put(word.said().myself().id(), word.said()));
+                .forEach(reply -> own.put(reply.map().myself().id(), reply.map()));
         return own;
     }
 
@@ -169,7 +173,7 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
     }
 
     private static SlotMap slots(
-            SlotMap before, Map<String, ClusterNode> claims, Map<String, ClusterNodes> words, boolean informed) {
+            SlotMap before, Map<String, ClusterNode> claims, Map<String, ClusterNodes> ownMaps, boolean informed) {
         @Nullable String[] owners = new @Nullable String[KeySlot.COUNT];
         long[] epochs = new long[KeySlot.COUNT];
         for (ClusterNode claim : claims.values()) {
@@ -186,12 +190,14 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
                 }
             }
         }
-        Map<String, @Nullable String[]> told = new HashMap<>();
+        Map<String, @Nullable String[]> ownersByNode = new HashMap<>();
         for (SlotMap.Claim accepted : before.claims()) {
-            ClusterNodes word = words.get(accepted.owner());
-            boolean isPast = word != null && word.myself().epoch() < accepted.epoch();
+            ClusterNodes reply = ownMaps.get(accepted.owner());
+            boolean isPast = reply != null && reply.myself().epoch() < accepted.epoch();
             @Nullable
-            String[] own = word == null || isPast ? null : told.computeIfAbsent(accepted.owner(), id -> word.owners());
+            String[] own = reply == null || isPast
+                    ? null
+                    : ownersByNode.computeIfAbsent(accepted.owner(), id -> reply.owners());
             boolean gone = informed && !claims.containsKey(accepted.owner());
             for (int slot = accepted.range().first(); slot <= accepted.range().last(); slot++) {
                 boolean newer = owners[slot] != null && epochs[slot] > accepted.epoch();
@@ -207,19 +213,19 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
     /** The addresses at which nodes answer, and those that take no connection. */
     private static final class Places {
         private final Map<NodeAddress, String> answering = new HashMap<>();
-        private final Set<NodeAddress> deaf;
+        private final Set<NodeAddress> disconnected;
 
-        Places(List<ClusterReply> words, Set<NodeAddress> deaf) {
-            words.forEach(
-                    word -> answering.put(word.asked(), word.said().myself().id()));
-            this.deaf = deaf;
+        Places(List<ClusterReply> replies, Set<NodeAddress> disconnected) {
+            replies.forEach(
+                    reply -> answering.put(reply.asked(), reply.map().myself().id()));
+            this.disconnected = disconnected;
         }
 
         /** The node with the address at which it is reached. Other nodes' statements supply addresses that its own lacks. */
-        ClusterNode locate(ClusterNode node, List<Statement> said, @Nullable ClusterNode before) {
+        ClusterNode locate(ClusterNode node, List<Statement> aboutIt, @Nullable ClusterNode before) {
             NodeAddress announced = node.address();
             NodeAddress alias = node.alias();
-            for (Statement statement : said) {
+            for (Statement statement : aboutIt) {
                 announced = announced == null ? statement.node().address() : announced;
                 alias = alias == null ? statement.node().alias() : alias;
             }
@@ -235,7 +241,7 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
         /** Whether the node may be there: it answers there, or no node has answered there yet. */
         private boolean isOpenTo(ClusterNode node, NodeAddress address) {
             String there = answering.get(address);
-            return there == null ? !deaf.contains(address) : there.equals(node.id());
+            return there == null ? !disconnected.contains(address) : there.equals(node.id());
         }
 
         private @Nullable NodeAddress whereItAnswers(ClusterNode node) {

@@ -87,7 +87,7 @@ record SwitchoverDecision(
     }
 
     private static void checkPrimary(GroupState group) {
-        ReplicationInfo info = group.told().get(group.primary());
+        ReplicationInfo info = group.answers().get(group.primary());
         if (info == null || info.role() != Role.PRIMARY) {
             throw SwitchoverException.refused("the primary " + group.primary() + " "
                     + (info == null ? "does not answer" : "says that it is a replica")
@@ -117,13 +117,13 @@ record SwitchoverDecision(
             throw SwitchoverException.refused(
                     group.name() + " has no replica that its sentinels know; add one, and wait until it is in sync");
         }
-        ReplicationInfo leads = group.told().get(group.primary());
+        ReplicationInfo leads = group.answers().get(group.primary());
         List<NodeAddress> candidates = new ArrayList<>();
         for (NodeAddress replica : group.replicas()) {
             if (!group.isPromotable(replica)) {
                 continue;
             }
-            ReplicationInfo copy = group.told().get(replica);
+            ReplicationInfo copy = group.answers().get(replica);
             if (copy == null || leads == null) {
                 throw missing(group, replica);
             }

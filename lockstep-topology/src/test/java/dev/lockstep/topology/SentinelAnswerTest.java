@@ -31,7 +31,7 @@ class SentinelAnswerTest {
                 .read(address -> new NodeAddress("nat-" + address.host(), address.port()));
 
         assertThat(answer.id()).isEqualTo("me");
-        assertThat(answer.word()).isEqualTo(new NamedPrimary(new NodeAddress("nat-10.0.0.1", 6379), 7));
+        assertThat(answer.named()).isEqualTo(new NamedPrimary(new NodeAddress("nat-10.0.0.1", 6379), 7));
         assertThat(answer.flags()).isEqualTo("master,s_down");
         assertThat(answer.replicas())
                 .containsExactly(new NodeAddress("nat-10.0.0.2", 6379), new NodeAddress("nat-10.0.0.7", 6379));

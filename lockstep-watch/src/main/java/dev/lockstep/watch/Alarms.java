@@ -43,7 +43,7 @@ final class Alarms implements AutoCloseable {
     private final AlarmFile file;
     private final long startedAt;
 
-    /** The history is from a release that kept no alarms, and has told its findings to the command and the URL. */
+    /** The history is from a release that kept no alarms, and has sent its findings to the command and the URL. */
     private final boolean inherits;
 
     private final ExecutorService threads = Executors.newCachedThreadPool(Threads.named("lockstep-alarm"));

@@ -107,8 +107,8 @@ final class DataHistory {
     synchronized List<Loss> followSlots(List<Shard> present, long now) {
         return moves.follow(present, this::of, now).stream()
                 .filter(found -> losses.stream()
-                        .noneMatch(told ->
-                                told.shard().equals(found.shard()) && !told.at().isBefore(found.keptUntil())))
+                        .noneMatch(known -> known.shard().equals(found.shard())
+                                && !known.at().isBefore(found.keptUntil())))
                 .toList()
                 .stream()
                 .map(this::add)

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Makes one message of a failover in one deployment. It holds back the findings that a failover brings with it, and drops those that the
- * event then explains. All others are told late, also if they have ended meanwhile. Time is an argument.
+ * event then explains. All others raise their alarm late, also if they have ended meanwhile. Time is an argument.
  */
 final class Folding {
 

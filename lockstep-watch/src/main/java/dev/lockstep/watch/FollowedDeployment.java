@@ -58,7 +58,7 @@ final class FollowedDeployment {
     private final Clock clock;
     private final Map<NodeAddress, NodeLog> logs = new ConcurrentHashMap<>();
     private final Map<String, PrimaryChanges> changes = new HashMap<>();
-    private final Set<String> toldSilent = new HashSet<>();
+    private final Set<String> recordedAsSilent = new HashSet<>();
     private final FollowedData data;
     private final ReplicaRules replicas;
 
@@ -156,7 +156,7 @@ final class FollowedDeployment {
                 .ifPresent(worst -> history.lag(worst, now));
         history.keep(members, now);
         changes.keySet().retainAll(names);
-        toldSilent.retainAll(members);
+        recordedAsSilent.retainAll(members);
         logs.keySet().removeIf(address -> !members.contains(address.toString()));
         data.keep(seen, now);
         missReplicas(now);
@@ -272,11 +272,11 @@ final class FollowedDeployment {
         if (state.equals(NodeState.NO_ANSWER)) {
             if (same
                     && now - before.from() >= PrimaryChanges.BLIP
-                    && toldSilent.add(address)
+                    && recordedAsSilent.add(address)
                     && !history.wasBefore(address, state)) {
                 history.add(Event.of(before.from(), Event.NO_ANSWER, shard.name(), address));
             }
-        } else if (toldSilent.remove(address) && !node.equals(shard.primary())) {
+        } else if (recordedAsSilent.remove(address) && !node.equals(shard.primary())) {
             history.add(Event.of(now, Event.ANSWERS, shard.name(), address).lasting(now - before.from()));
         }
         if (!same && state.equals(NodeState.FULL_COPY)) {

@@ -70,7 +70,7 @@ final class HistoryStore implements AutoCloseable {
         }
 
         /** The findings that the receivers of alarms know of. */
-        List<Issue> told() {
+        List<Issue> alarmed() {
             return Issue.together(present, setUp, own).stream()
                     .filter(issue -> !accepted.contains(issue.identity()))
                     .toList();

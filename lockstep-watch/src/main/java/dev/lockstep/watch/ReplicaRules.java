@@ -135,7 +135,7 @@ final class ReplicaRules {
         gone = known.values().stream()
                 .filter(replica -> !members.contains(replica.address))
                 .filter(replica -> Math.abs(now - primaryAwayAt) >= RECONNECTS_MILLIS
-                        || gone.stream().anyMatch(told -> told.where().equals(replica.address)))
+                        || gone.stream().anyMatch(finding -> finding.where().equals(replica.address)))
                 .map(replica -> gone(shard, replica))
                 .toList();
     }

@@ -62,7 +62,11 @@ final class Undecided {
                 .toList();
         List<Issue> outages =
                 kept.stream().filter(old -> old.code().equals(NoPrimary.CODE)).toList();
-        return with(found.stream().filter(finding -> !isTold(finding, outages)).toList(), kept.stream());
+        return with(
+                found.stream()
+                        .filter(finding -> !repeatsOutage(finding, outages))
+                        .toList(),
+                kept.stream());
     }
 
     private boolean isUndecided(Issue old) {
@@ -82,7 +86,7 @@ final class Undecided {
                 || !shard.primary().reachable();
     }
 
-    private boolean isTold(Finding finding, List<Issue> outages) {
+    private boolean repeatsOutage(Finding finding, List<Issue> outages) {
         if (outages.stream().anyMatch(old -> isAbout(old, finding.code(), finding.where()))) {
             return false;
         }

@@ -71,7 +71,7 @@ public final class Watch implements AutoCloseable {
     private final List<FollowedBackup> backups = new ArrayList<>();
 
     /** The findings by name, as of the last alarms. */
-    private final Map<String, List<Issue>> told = new HashMap<>();
+    private final Map<String, List<Issue>> alarmed = new HashMap<>();
 
     private volatile Duration censusInterval = INTERVAL;
     private boolean awaitsWrites;
@@ -90,7 +90,7 @@ public final class Watch implements AutoCloseable {
         thread.execute(() -> {
             settings.deployments.forEach((name, deployment) ->
                     follow(name, deployment, stored.getOrDefault(name, Stored.EMPTY), settings.replicaLag));
-            stored.forEach((name, each) -> told.put(name, each.told()));
+            stored.forEach((name, each) -> alarmed.put(name, each.alarmed()));
             settings.copies.forEach((name, url) -> {
                 List<Issue> issues = stored.getOrDefault(name, Stored.EMPTY).present();
                 copies.add(new FollowedCopy(name, url, settings.access::token, settings.copyLag, issues));
@@ -223,29 +223,30 @@ public final class Watch implements AutoCloseable {
         }
         List<DeploymentState> states = new ArrayList<>();
         deployments.forEach((each, examiner) -> states.add(each.state(
-                tell(each.name, each.issues(examiner, now), each.news(), () -> each.stored(examiner), now), examiner)));
+                raiseAlarms(each.name, each.issues(examiner, now), each.news(), () -> each.stored(examiner), now),
+                examiner)));
         board.show(state(
                 states,
                 copies.stream()
                         .map(FollowedCopy::view)
-                        .map(view -> view.with(tell(view.name(), view.findings(), now)))
+                        .map(view -> view.with(raiseAlarms(view.name(), view.findings(), now)))
                         .toList(),
                 backups.stream()
                         .map(FollowedBackup::view)
-                        .map(view -> view.with(tell(view.name(), view.findings(), now)))
+                        .map(view -> view.with(raiseAlarms(view.name(), view.findings(), now)))
                         .toList(),
                 now));
     }
 
     /** For what has findings, but no history. */
-    private Verdict tell(String name, List<Issue> issues, long now) {
-        return tell(name, issues, 0, () -> Stored.of(History.Saved.EMPTY, issues, List.of()), now);
+    private Verdict raiseAlarms(String name, List<Issue> issues, long now) {
+        return raiseAlarms(name, issues, 0, () -> Stored.of(History.Saved.EMPTY, issues, List.of()), now);
     }
 
     /** Raises the alarms for the issues that count, and has all saved. */
-    private Verdict tell(String name, List<Issue> issues, Object news, Supplier<Stored> content, long now) {
+    private Verdict raiseAlarms(String name, List<Issue> issues, Object news, Supplier<Stored> content, long now) {
         Verdict verdict = Verdict.of(name, issues, acceptances, now);
-        List<Issue> before = Objects.requireNonNull(told.put(name, verdict.findings()));
+        List<Issue> before = Objects.requireNonNull(alarmed.put(name, verdict.findings()));
         List<Issue> accepted =
                 verdict.accepted().stream().map(WatchState.Accepted::finding).toList();
         alarms.findings(name, before, verdict.findings(), accepted, now);

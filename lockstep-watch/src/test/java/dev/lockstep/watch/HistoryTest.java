@@ -99,7 +99,7 @@ class HistoryTest {
                 .startsWith(100)
                 .endsWith(0);
         assertThat(stored.replicas()).extracting(ReplicaRules.Known::address).containsExactly("127.0.0.1:6480");
-        assertThat(Watching.codes(stored.told()))
+        assertThat(Watching.codes(stored.alarmed()))
                 .contains("data-lost", "replica-down")
                 .doesNotContain("no-fence");
     }
