@@ -95,7 +95,7 @@ final class Addresses implements AutoCloseable {
 
     String description() {
         return "clients are given only the model \"" + model.id() + "\" of an endpoint, which follows the nodes "
-                + DrillSettings.text(LAG) + " late";
+                + Words.duration(LAG) + " late";
     }
 
     @Override

@@ -1,8 +1,5 @@
 package dev.lockstep.drill;
 
-import dev.lockstep.topology.Promise;
-import java.util.Set;
-
 /**
  * A way in which a client breaks a promise. One occurrence makes a verdict INVALID.
  *
@@ -38,12 +35,6 @@ public enum Anomaly {
     Anomaly(String title, String meaning) {
         this.title = title;
         this.meaning = meaning;
-    }
-
-    /** Whether this is no fault of a client that does not make these promises. */
-    boolean isAllowedWithout(Set<Promise> unkept) {
-        return (this == ROLLBACK_NOT_REPORTED && unkept.contains(Promise.LOSSES_REPORTED))
-                || (this == CONFIRMED_WRITE_LOST && unkept.contains(Promise.DURABLE_WRITES));
     }
 
     /** A few words for a table, such as {@code own write not read}. */

@@ -74,8 +74,7 @@ final class AppliedTwiceChecker implements Checker {
                 account(
                         call.value() - 1,
                         call.returned(),
-                        "INCR of " + key.name() + " answered " + call.value() + " at "
-                                + EvidenceText.at(call.returned()),
+                        "INCR of " + key.name() + " answered " + call.value() + " at " + Words.at(call.returned()),
                         violations);
                 highest = Math.max(highest, call.value());
             }

@@ -84,8 +84,8 @@ final class CacheChecker {
             if (missed != null && isOlder(read, missed.made())) {
                 found.add(new Occurrence(
                         read.returned(),
-                        "Row " + read.row() + ": a read from " + EvidenceText.at(read.invoked()) + " to "
-                                + EvidenceText.at(read.returned()) + " got " + read.seen() + "; " + missed.made() + " "
+                        "Row " + read.row() + ": a read from " + Words.at(read.invoked()) + " to "
+                                + Words.at(read.returned()) + " got " + read.seen() + "; " + missed.made() + " "
                                 + since(missed) + background(read)));
             }
         }
@@ -107,13 +107,13 @@ final class CacheChecker {
                         .map(Lapse::to)
                         .filter(to -> to < read.invoked())
                         .max(Comparator.naturalOrder())
-                        .map(to -> "; what the last failover lost had been repeated by " + EvidenceText.at(to))
+                        .map(to -> "; what the last failover lost had been repeated by " + Words.at(to))
                         .orElse("");
     }
 
     private String since(Commit commit) {
-        return "had been committed at " + EvidenceText.at(commit.ended())
-                + (promise == Promise.SINCE_TOLD ? ", and the cache told at " + EvidenceText.at(commit.told()) : "");
+        return "had been committed at " + Words.at(commit.ended())
+                + (promise == Promise.SINCE_TOLD ? ", and the cache told at " + Words.at(commit.told()) : "");
     }
 
     private Finding leftOld() {
@@ -149,7 +149,7 @@ final class CacheChecker {
             if (!read.seen().equals(RowVersion.FIRST) && (since == null || since > read.returned())) {
                 found.add(new Occurrence(
                         read.returned(),
-                        "Row " + read.row() + ": a read got " + read.seen() + " at " + EvidenceText.at(read.returned())
+                        "Row " + read.row() + ": a read got " + read.seen() + " at " + Words.at(read.returned())
                                 + ", which " + (since == null ? "nobody ever committed" : "was committed later")));
             }
         }

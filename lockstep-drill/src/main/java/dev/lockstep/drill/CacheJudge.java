@@ -1,13 +1,11 @@
 package dev.lockstep.drill;
 
-import dev.lockstep.drill.CacheHistory.Failure;
+import dev.lockstep.drill.Buckets.Series;
 import dev.lockstep.drill.CacheHistory.Part;
 import dev.lockstep.drill.CacheHistory.Sample;
 import dev.lockstep.drill.CachedSubject.Promise;
 import dev.lockstep.drill.Disagreement.Finding;
 import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -145,11 +143,11 @@ final class CacheJudge {
         List<String> broken = findings.stream()
                 .filter(finding -> !finding.found().isEmpty())
                 .map(finding -> finding.what().title() + ": "
-                        + VerdictTable.number(finding.found().size()) + " of " + VerdictTable.number(finding.judged())
+                        + Words.number(finding.found().size()) + " of " + Words.number(finding.judged())
                         + " judged")
                 .collect(Collectors.toCollection(ArrayList::new));
         if (conditions.goneWriters() > 0) {
-            broken.add(Headline.count(conditions.goneWriters(), "writer")
+            broken.add(Words.count(conditions.goneWriters(), "writer")
                     + " did not come back, while each writer without a cache finished " + Comeback.PATIENCE
                     + " transactions");
         }
@@ -180,11 +178,11 @@ final class CacheJudge {
                 .count();
         long calls = history.reads().size() + figures.commits() + failed;
         if (failed * SERVED_PER_FAILED > calls) {
-            unseen.add(VerdictTable.number(failed) + " of " + VerdictTable.number(calls)
+            unseen.add(Words.number(failed) + " of " + Words.number(calls)
                     + " calls failed: it may have kept its promise by refusing");
         }
         if (figures.hits() >= 0 && figures.hits() < LEAST_HITS) {
-            unseen.add("Redis answered only " + DatabaseResult.percent(figures.hits())
+            unseen.add("Redis answered only " + Words.percent(figures.hits())
                     + " of the reads: it may have kept its promise by asking the database");
         }
         int unread = Items.COUNT - history.rest().size();
@@ -206,30 +204,15 @@ final class CacheJudge {
     }
 
     private static Throughput throughput(CacheHistory history, List<Finding> findings, long lengthNanos) {
-        int buckets = (int) (lengthNanos / Measurement.BUCKET_NANOS) + 1;
-        Integer[][] counts = new Integer[4][buckets];
-        for (Integer[] row : counts) {
-            Arrays.fill(row, 0);
-        }
-        history.reads().forEach(read -> counts[0][bucket(read.returned(), buckets)]++);
+        Buckets buckets = new Buckets(lengthNanos);
+        history.reads().forEach(read -> buckets.count(Series.READS, read.returned()));
         history.commits().stream()
                 .filter(commit -> commit.ended() != CacheHistory.NEVER)
-                .forEach(commit -> counts[1][bucket(commit.ended(), buckets)]++);
-        for (Failure failure : history.failures()) {
-            counts[2][bucket(failure.at(), buckets)]++;
+                .forEach(commit -> buckets.count(Series.WRITES, commit.ended()));
+        history.failures().forEach(failure -> buckets.count(Series.FAILED, failure.at()));
+        for (Finding finding : findings) {
+            finding.found().forEach(occurrence -> buckets.count(Series.VIOLATIONS, occurrence.atNanos()));
         }
-        findings.forEach(finding ->
-                finding.found().forEach(occurrence -> counts[3][bucket(occurrence.atNanos(), buckets)]++));
-        return new Throughput(
-                Measurement.BUCKET_NANOS,
-                List.of(counts[0]),
-                List.of(counts[1]),
-                List.of(counts[2]),
-                List.of(counts[3]),
-                Collections.nCopies(buckets, 0));
-    }
-
-    private static int bucket(long nanos, int buckets) {
-        return (int) Math.max(0, Math.min(buckets - 1, nanos / Measurement.BUCKET_NANOS));
+        return buckets.throughput();
     }
 }

@@ -262,7 +262,7 @@ final class CacheRun {
     void settle() throws InterruptedException {
         Waiter waiter = new Waiter(clock);
         if (!waiter.holdsWithin(() -> threads.stream().noneMatch(Thread::isAlive), LONGEST_CALL)) {
-            problem = "A call had not ended " + DrillSettings.text(LONGEST_CALL) + " after the drill";
+            problem = "A call had not ended " + Words.duration(LONGEST_CALL) + " after the drill";
             threads.forEach(Thread::interrupt);
         }
         caching.settle();

@@ -85,7 +85,7 @@ record CachedSubject(
     }
 
     private static String lettuce() {
-        return "plain Lettuce, timeout " + DrillSettings.text(UsualCaching.TIMEOUT);
+        return "plain Lettuce, timeout " + Words.duration(UsualCaching.TIMEOUT);
     }
 
     /** The prefix of the cache's keys. */

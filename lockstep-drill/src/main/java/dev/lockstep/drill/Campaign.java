@@ -7,9 +7,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.IntFunction;
+import java.util.function.LongFunction;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 
 /**
  * Drills of consecutive seeds, one after another, each with its report in one folder, and a summary.
@@ -35,15 +34,19 @@ public final class Campaign {
         DrillResult run(DrillSettings settings) throws InterruptedException;
     }
 
-    /** Runs a drill and writes its report. */
+    /** What a campaign keeps of a drill of any kind. The first four are as in {@link Entry}. */
+    private record Finished(Verdict verdict, String headline, String controls, String faults, String page) {}
+
     private interface Task {
-        Entry run(Path report) throws InterruptedException;
+        Finished run() throws InterruptedException;
     }
 
     /** A drill that has yet to run, with the command line that repeats it. */
-    record Planned(long seed, String command, Task task) {}
+    private record Planned(String command, Task task) {}
 
-    private final List<Planned> plan;
+    private final long firstSeed;
+    private final int count;
+    private final LongFunction<Planned> plan;
     private final Path folder;
 
     /**
@@ -59,66 +62,52 @@ public final class Campaign {
     }
 
     Campaign(DrillSettings settings, int count, Path folder, Runner runner) {
-        this(count, i -> ofClients(settings.withSeed(settings.seed() + i), runner), folder);
+        this(settings.seed(), count, folder, seed -> plan(settings.withSeed(seed), runner));
         DrillSettings.require(!settings.isStory(), "the default drill has no other seeds; give a seed or a duration");
     }
 
     /** As {@link #Campaign(DrillSettings, int, Path, DrillListener)}, for copy drills. */
     public Campaign(CopyDrillSettings settings, int count, Path folder, DrillListener listener) {
-        this(count, i -> ofCopies(settings.withSeed(settings.seed() + i), listener), folder);
+        this(settings.seed(), count, folder, seed -> plan(settings.withSeed(seed), listener));
     }
 
     /** As {@link #Campaign(DrillSettings, int, Path, DrillListener)}, for database drills. */
     public Campaign(DatabaseDrillSettings settings, int count, Path folder, DrillListener listener) {
-        this(count, i -> ofCaches(settings.withSeed(settings.seed() + i), listener), folder);
+        this(settings.seed(), count, folder, seed -> plan(settings.withSeed(seed), listener));
     }
 
-    private Campaign(int count, IntFunction<Planned> plan, Path folder) {
+    private Campaign(long firstSeed, int count, Path folder, LongFunction<Planned> plan) {
         DrillSettings.require(count >= 1, "a campaign has at least one drill; got " + count);
-        this.plan = IntStream.range(0, count).mapToObj(plan).toList();
+        this.firstSeed = firstSeed;
+        this.count = count;
         this.folder = folder;
+        this.plan = plan;
     }
 
-    private static Planned ofClients(DrillSettings settings, Runner runner) {
-        return new Planned(settings.seed(), settings.command(), report -> {
+    private static Planned plan(DrillSettings settings, Runner runner) {
+        return new Planned(settings.command(), () -> {
             DrillResult result = runner.run(settings);
-            Report.write(result, report);
-            return new Entry(
-                    settings.seed(),
-                    result.verdict().kind(),
-                    Headline.of(result),
-                    Headline.controls(result),
-                    inShort(result.faults()),
-                    settings.command());
+            String faults = inShort(result.faults());
+            return new Finished(
+                    result.verdict(), Headline.of(result), Headline.controls(result), faults, Report.html(result));
         });
     }
 
-    private static Planned ofCaches(DatabaseDrillSettings settings, DrillListener listener) {
-        return new Planned(settings.seed(), settings.command(), report -> {
+    private static Planned plan(DatabaseDrillSettings settings, DrillListener listener) {
+        return new Planned(settings.command(), () -> {
             DatabaseResult result =
                     new DatabaseDrill(settings).listener(listener).run();
-            DatabaseReport.write(result, report);
-            return new Entry(
-                    settings.seed(),
-                    result.verdict().kind(),
-                    result.headline(),
-                    result.controls(),
-                    inShort(result.faults()),
-                    settings.command());
+            String faults = inShort(result.faults());
+            return new Finished(
+                    result.verdict(), result.headline(), result.controls(), faults, DatabaseReport.html(result));
         });
     }
 
-    private static Planned ofCopies(CopyDrillSettings settings, DrillListener listener) {
-        return new Planned(settings.seed(), settings.command(), report -> {
+    private static Planned plan(CopyDrillSettings settings, DrillListener listener) {
+        return new Planned(settings.command(), () -> {
             CopyResult result = new CopyDrill(settings).listener(listener).run();
-            CopyReport.write(result, report);
-            return new Entry(
-                    settings.seed(),
-                    result.verdict().kind(),
-                    result.headline(),
-                    "",
-                    result.faultsInShort(),
-                    settings.command());
+            return new Finished(
+                    result.verdict(), result.headline(), "", result.faultsInShort(), CopyReport.html(result));
         });
     }
 
@@ -139,10 +128,12 @@ public final class Campaign {
         try {
             Files.createDirectories(folder);
             CampaignResults results = new CampaignResults(folder.resolve("results.tsv"));
-            for (Planned each : plan) {
-                Entry entry = results.of(each);
+            for (int i = 0; i < count; i++) {
+                long seed = firstSeed + i;
+                Planned drill = plan.apply(seed);
+                Entry entry = results.of(seed, drill.command());
                 if (entry == null) {
-                    entry = one(each);
+                    entry = run(seed, drill);
                     results.add(entry);
                 }
                 entries.add(entry);
@@ -154,19 +145,21 @@ public final class Campaign {
         return entries;
     }
 
-    private Entry one(Planned each) throws InterruptedException {
+    private Entry run(long seed, Planned drill) throws InterruptedException {
         try {
-            return each.task().run(folder.resolve("seed-" + each.seed() + ".html"));
+            Finished done = drill.task().run();
+            Page.write(done.page(), folder.resolve("seed-" + seed + ".html"));
+            return new Entry(
+                    seed, done.verdict().kind(), done.headline(), done.controls(), done.faults(), drill.command());
         } catch (RuntimeException e) {
             // Code that waits for servers wraps an interrupt in an exception of its own.
             if (Thread.interrupted() || Causes.find(e, InterruptedException.class) != null) {
-                InterruptedException stopped =
-                        new InterruptedException("Stopped during the drill with seed " + each.seed());
+                InterruptedException stopped = new InterruptedException("Stopped during the drill with seed " + seed);
                 stopped.initCause(e);
                 throw stopped;
             }
             String why = String.valueOf(e.getMessage()).replaceAll("\\s+", " ");
-            return new Entry(each.seed(), Verdict.Kind.UNKNOWN, "The drill failed: " + why, "", "", each.command());
+            return new Entry(seed, Verdict.Kind.UNKNOWN, "The drill failed: " + why, "", "", drill.command());
         }
     }
 

@@ -43,15 +43,15 @@ final class CampaignResults {
     }
 
     /**
-     * The result of this drill; null if there is none.
+     * The result of the drill that this command line runs; null if there is none.
      *
      * @throws IllegalArgumentException if the seed was drilled with other settings
      */
-    Campaign.@Nullable Entry of(Campaign.Planned drill) {
-        Campaign.Entry entry = known.get(drill.seed());
-        if (entry != null && !entry.command().equals(drill.command())) {
-            throw new IllegalArgumentException(file + " has the result of other settings for seed " + drill.seed()
-                    + ": " + entry.command() + ". Name another folder with --out");
+    Campaign.@Nullable Entry of(long seed, String command) {
+        Campaign.Entry entry = known.get(seed);
+        if (entry != null && !entry.command().equals(command)) {
+            throw new IllegalArgumentException(file + " has the result of other settings for seed " + seed + ": "
+                    + entry.command() + ". Name another folder with --out");
         }
         return entry;
     }

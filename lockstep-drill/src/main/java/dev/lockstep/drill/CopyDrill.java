@@ -166,7 +166,7 @@ public final class CopyDrill {
                 samples.add(new CopyResult.Sample(now, state.phase(), state.lagBytes(), state.lagMillis(), writes));
             }
             if (now - shown > SHOW_NANOS) {
-                String how = CopyResult.text(state.phase()) + ", " + state.lagBytes() + " bytes behind"
+                String how = Ids.of(state.phase()) + ", " + state.lagBytes() + " bytes behind"
                         + (state.trouble().isEmpty() ? "" : ", " + state.trouble());
                 listener.onCopy(now, how, (writes - shownWrites) * SHOW_NANOS / (now - shown));
                 shown = now;
@@ -264,7 +264,7 @@ public final class CopyDrill {
                     "in step at the end",
                     1,
                     inStep ? 0 : 1,
-                    inStep ? List.of() : List.of("after " + DrillSettings.text(LIVE_BOUND) + ": " + state)));
+                    inStep ? List.of() : List.of("after " + Words.duration(LIVE_BOUND) + ": " + state)));
             emptySource.findings().forEach(judgement::add);
             listener.onPhase("comparing type by type");
             Map<String, Held> there = judgement.compare();

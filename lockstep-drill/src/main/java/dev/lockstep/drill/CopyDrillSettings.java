@@ -4,7 +4,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.EnumSet;
-import java.util.Locale;
+import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -52,7 +52,7 @@ public record CopyDrillSettings(
 
         /** Its name in lower case. */
         public String id() {
-            return name().toLowerCase(Locale.ROOT);
+            return Ids.of(this);
         }
 
         /**
@@ -61,11 +61,8 @@ public record CopyDrillSettings(
          * @throws IllegalArgumentException if there is no such kind
          */
         public static Kind parse(String id) {
-            return Arrays.stream(values())
-                    .filter(kind -> kind.id().equals(id))
-                    .findFirst()
-                    .orElseThrow(() -> new IllegalArgumentException(
-                            "source and target are standalone, sentinel or cluster; got '" + id + "'"));
+            return Ids.parse(
+                    id, List.of(values()), "source and target are standalone, sentinel or cluster; got '" + id + "'");
         }
     }
 
@@ -84,7 +81,7 @@ public record CopyDrillSettings(
 
         /** Its name in lower case. */
         public String id() {
-            return name().toLowerCase(Locale.ROOT);
+            return Ids.of(this);
         }
 
         /**
@@ -93,11 +90,10 @@ public record CopyDrillSettings(
          * @throws IllegalArgumentException if there is no such way
          */
         public static Changes parse(String id) {
-            return Arrays.stream(values())
-                    .filter(changes -> changes.id().equals(id))
-                    .findFirst()
-                    .orElseThrow(() -> new IllegalArgumentException(
-                            "a source without PSYNC tells changes by tracking, events or none; got '" + id + "'"));
+            return Ids.parse(
+                    id,
+                    List.of(values()),
+                    "a source without PSYNC tells changes by tracking, events or none; got '" + id + "'");
         }
     }
 
@@ -120,11 +116,11 @@ public record CopyDrillSettings(
                 "without PSYNC the seed decides the source, the target and the faults; leave them out");
         DrillSettings.require(
                 CopyFault.all().containsAll(faults),
-                "a drill draws only from " + CopyFault.ids(CopyFault.all()) + "; got " + CopyFault.ids(faults));
+                "a drill draws only from " + Ids.list(CopyFault.all()) + "; got " + Ids.list(faults));
         DrillSettings.require(!faults.isEmpty(), "a drill needs at least one fault to draw from");
         DrillSettings.require(
                 duration.toSeconds() >= 10 && duration.toHours() <= 1,
-                "the duration of a drill of copies must be 10 s to 1 h; got " + DrillSettings.text(duration));
+                "the duration of a drill of copies must be 10 s to 1 h; got " + Words.duration(duration));
         DrillSettings.require(rate >= 10 && rate <= 20_000, "the rate must be 10 to 20000 writes/s; got " + rate);
         DrillSettings.require(keys >= 1_000 && keys <= 10_000_000, "keys must be 1000 to 10000000; got " + keys);
         for (CopyFault fault : faults) {
@@ -204,7 +200,7 @@ public record CopyDrillSettings(
         return new CopyDrillSettings(source, target, seed, duration, faults, KEYWISE_RATE, keys, serverBin, told);
     }
 
-    private Set<CopyFault> undrawn() {
+    private Set<CopyFault> usualFaults() {
         Set<CopyFault> usual = CopyFault.usual();
         usual.removeIf(fault -> !fits(fault, source, target));
         return usual;
@@ -212,29 +208,17 @@ public record CopyDrillSettings(
 
     /** The command line that runs the same drill again. */
     public String command() {
-        StringBuilder command = new StringBuilder("lockstep drill --workload sync");
-        if (changes != null) {
-            command.append(" --without-psync ").append(changes.id());
-        }
-        if (source != null) {
-            command.append(" --source ").append(source.id());
-        }
-        if (target != null) {
-            command.append(" --target ").append(target.id());
-        }
-        command.append(" --seed ").append(seed).append(" --duration ").append(DrillSettings.text(duration));
-        if (!faults.equals(undrawn())) {
-            command.append(" --faults ").append(CopyFault.ids(faults));
-        }
-        if (rate != (changes == null ? USUAL_RATE : KEYWISE_RATE)) {
-            command.append(" --rate ").append(rate);
-        }
-        if (keys != USUAL_KEYS) {
-            command.append(" --keys ").append(keys);
-        }
-        if (serverBin != null) {
-            command.append(" --server-bin ").append(serverBin);
-        }
-        return command.toString();
+        return new RepeatCommand()
+                .option("--workload", "sync")
+                .option("--without-psync", changes)
+                .option("--source", source)
+                .option("--target", target)
+                .option("--seed", seed)
+                .option("--duration", duration)
+                .option("--faults", Ids.list(faults), Ids.list(usualFaults()))
+                .option("--rate", rate, changes == null ? USUAL_RATE : KEYWISE_RATE)
+                .option("--keys", keys, USUAL_KEYS)
+                .option("--server-bin", serverBin)
+                .toString();
     }
 }

@@ -1,10 +1,7 @@
 package dev.lockstep.drill;
 
-import java.util.Collection;
 import java.util.EnumSet;
-import java.util.Locale;
 import java.util.Set;
-import java.util.stream.Collectors;
 
 /**
  * A kind of fault in a copy drill. Its id is its name in lower case with dashes, such as {@code kill-copier}.
@@ -41,7 +38,7 @@ public enum CopyFault {
 
     /** The name by which {@link #parse} knows it. */
     public String id() {
-        return name().toLowerCase(Locale.ROOT).replace('_', '-');
+        return Ids.of(this);
     }
 
     /** What happens, in a few words. */
@@ -105,15 +102,9 @@ public enum CopyFault {
     }
 
     private static CopyFault one(String id) {
-        return all().stream()
-                .filter(fault -> fault.id().equals(id))
-                .findFirst()
-                .orElseThrow(() -> new IllegalArgumentException(
-                        "Unknown fault '" + id + "' of a copy. Known are: " + ALL + ", " + USUAL + ", " + ids(all())));
-    }
-
-    /** The ids, separated by commas. */
-    static String ids(Collection<CopyFault> faults) {
-        return faults.stream().map(CopyFault::id).collect(Collectors.joining(","));
+        return Ids.parse(
+                id,
+                all(),
+                "Unknown fault '" + id + "' of a copy. Known are: " + ALL + ", " + USUAL + ", " + Ids.list(all()));
     }
 }

@@ -93,7 +93,7 @@ final class CopyPicture {
     private void lag() {
         double most = Math.max(
                 1, result.samples().stream().mapToLong(Sample::lagBytes).max().orElse(1));
-        chart(LAG, "behind", VerdictTable.number(Math.round(most / 1024)) + " KiB", "var(--bad)", lagPoints(most));
+        chart(LAG, "behind", Words.number(Math.round(most / 1024)) + " KiB", "var(--bad)", lagPoints(most));
     }
 
     private String lagPoints(double most) {
@@ -124,7 +124,7 @@ final class CopyPicture {
         for (int i = 0; i < BUCKETS; i++) {
             point(points, axis.x(length * i / BUCKETS), WRITES + CHART - rates[i] / most * (CHART - 20));
         }
-        chart(WRITES, "writes", VerdictTable.number(Math.round(most)) + " /s", "var(--write)", points.toString());
+        chart(WRITES, "writes", Words.number(Math.round(most)) + " /s", "var(--write)", points.toString());
     }
 
     private int bucket(long nanos) {

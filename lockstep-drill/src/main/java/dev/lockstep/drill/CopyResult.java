@@ -124,14 +124,13 @@ public record CopyResult(
         String rate = "";
         if (settings.changes() != null) {
             route += " without PSYNC (" + settings.changes().id() + ")";
-            rate = " (" + VerdictTable.number(rate(samples, lengthNanos)) + " per second)";
+            rate = " (" + Words.number(rate(samples, lengthNanos)) + " per second)";
         }
-        String faults = VerdictTable.number(figures.writes()) + " writes" + rate + ", " + struck.size() + " faults, "
+        String faults = Words.number(figures.writes()) + " writes" + rate + ", " + struck.size() + " faults, "
                 + kills.size() + " copiers killed, " + killsInFullCopy() + " of them in the full copy";
         return switch (verdict.kind()) {
             case VALID ->
-                "The copy from " + route + " is equal: " + VerdictTable.number(figures.keys()) + " keys after " + faults
-                        + ".";
+                "The copy from " + route + " is equal: " + Words.number(figures.keys()) + " keys after " + faults + ".";
             case INVALID -> "The copy from " + route + " is wrong after " + faults + ": " + first() + ".";
             case UNKNOWN -> "The drill did not see enough of the copy from " + route + " to say: " + first() + ".";
         };
@@ -144,7 +143,7 @@ public record CopyResult(
     /** Every fault with the phase in which it struck, such as {@code kill-source@live}, with commas between them. */
     public String faultsInShort() {
         List<String> all = new ArrayList<>();
-        struck.forEach(one -> all.add(one.fault().id() + "@" + text(one.phase())));
+        struck.forEach(one -> all.add(one.fault().id() + "@" + Ids.of(one.phase())));
         long beside = kills.size()
                 - struck.stream()
                         .filter(one -> one.fault() == CopyFault.KILL_COPIER)
@@ -153,10 +152,6 @@ public record CopyResult(
             all.add(beside + "*kill-copier@meanwhile");
         }
         return all.stream().collect(Collectors.joining(","));
-    }
-
-    static String text(SyncProgress.Phase phase) {
-        return phase.name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
     /** The result as text, with one line for each fault and finding. */
@@ -171,17 +166,17 @@ public record CopyResult(
                 one.fromNanos() / 1e9,
                 one.fault().id(),
                 one.victim(),
-                text(one.phase()))));
+                Ids.of(one.phase()))));
         findings.forEach(one -> {
             text.append("  ").append(one.judge()).append(": ");
-            text.append(VerdictTable.number(one.found())).append(" of ").append(VerdictTable.number(one.judged()));
+            text.append(Words.number(one.found())).append(" of ").append(Words.number(one.judged()));
             text.append(one.found() == 0 ? "\n" : " wrong\n");
             one.evidence().forEach(line -> text.append("    ").append(line).append('\n'));
         });
         verdict.reasons().forEach(reason -> text.append("  ").append(reason).append('\n'));
         if (figures.caughtUpMillis() >= 0) {
             text.append("  in step ")
-                    .append(DrillSettings.text(Duration.ofMillis(figures.caughtUpMillis())))
+                    .append(Words.duration(Duration.ofMillis(figures.caughtUpMillis())))
                     .append(" after the last write\n");
         }
         return text.toString();

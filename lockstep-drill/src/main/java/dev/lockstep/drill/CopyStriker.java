@@ -201,7 +201,7 @@ final class CopyStriker {
         }
         primary.restart();
         return side.label(primary) + ", in favour of " + next.name() + " which lacked "
-                + DrillSettings.text(strike.lasting());
+                + Words.duration(strike.lasting());
     }
 
     /** Restarts a primary without its latest writes. It is back before a failover, unless the machine is busy. */
@@ -215,7 +215,7 @@ final class CopyStriker {
     private String empty(Strike strike) throws InterruptedException {
         LocalServer primary = primary(source.side(), strike.pick());
         emptySource.strike(primary, strike, () -> replaceCopier(strike.pick()));
-        return source.side().label(primary) + ", which had no data for " + DrillSettings.text(strike.lasting());
+        return source.side().label(primary) + ", which had no data for " + Words.duration(strike.lasting());
     }
 
     private String exchange(Strike strike) throws InterruptedException {
@@ -238,7 +238,7 @@ final class CopyStriker {
         } finally {
             node.resume();
         }
-        return side.label(node) + " for " + DrillSettings.text(strike.lasting());
+        return side.label(node) + " for " + Words.duration(strike.lasting());
     }
 
     private static List<Integer> range(LocalServer primary, int pick) {

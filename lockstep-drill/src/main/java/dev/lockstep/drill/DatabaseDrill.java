@@ -188,8 +188,8 @@ public final class DatabaseDrill {
                 if (comeback.isOver(pods.finished(plain))) {
                     goneWriters[cache] = missing;
                 } else if (missing > 0) {
-                    problem = "Even the writers without a cache were not back after "
-                            + DrillSettings.text(LONGEST_COMEBACK);
+                    problem =
+                            "Even the writers without a cache were not back after " + Words.duration(LONGEST_COMEBACK);
                 }
             }
             if (striker.hasAlone()) {

@@ -5,7 +5,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.EnumSet;
 import java.util.Set;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,7 +33,7 @@ public record DatabaseDrillSettings(
         DrillSettings.require(!faults.isEmpty(), "a drill needs at least one fault to draw from");
         DrillSettings.require(
                 duration.toSeconds() >= 10 && duration.toHours() <= 1,
-                "the duration of a drill of caches must be 10 s to 1 h; got " + DrillSettings.text(duration));
+                "the duration of a drill of caches must be 10 s to 1 h; got " + Words.duration(duration));
         for (FaultKind fault : faults) {
             DrillSettings.require(fault.fits(topology), fault.id() + " cannot be applied to a " + topology.id());
             DrillSettings.require(
@@ -105,18 +104,21 @@ public record DatabaseDrillSettings(
 
     /** The command line that runs the same drill again. */
     public String command() {
-        StringBuilder command = new StringBuilder("lockstep drill --workload database");
-        if (topology != Topology.SENTINEL) {
-            command.append(" --topology ").append(topology.id());
-        }
-        command.append(" --seed ").append(seed).append(" --duration ").append(DrillSettings.text(duration));
-        if (!faults.equals(usual(topology))) {
-            command.append(" --faults ")
-                    .append(faults.stream().map(FaultKind::id).collect(Collectors.joining(",")));
-        }
-        if (serverBin != null) {
-            command.append(" --server-bin ").append(serverBin);
-        }
-        return command + database.options();
+        RepeatCommand command = new RepeatCommand()
+                .option("--workload", "database")
+                .option("--topology", topology, Topology.SENTINEL)
+                .option("--seed", seed)
+                .option("--duration", duration)
+                .option("--faults", Ids.list(faults), Ids.list(usual(topology)))
+                .option("--server-bin", serverBin)
+                .option(
+                        "--database-faults",
+                        database.faults().isEmpty() ? "none" : Ids.list(database.faults()),
+                        Ids.list(DatabaseSetup.USUAL.faults()))
+                .option("--database-bin", database.databaseBin())
+                .option("--database-driver", database.driver())
+                .option("--pgpool-bin", database.pgpoolBin())
+                .option("--older-release", database.olderRelease());
+        return (database.controls() ? command : command.flag("--no-controls")).toString();
     }
 }

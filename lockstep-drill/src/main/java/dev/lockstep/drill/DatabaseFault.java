@@ -1,10 +1,8 @@
 package dev.lockstep.drill;
 
-import java.util.Arrays;
 import java.util.EnumSet;
-import java.util.Locale;
+import java.util.List;
 import java.util.Set;
-import java.util.stream.Collectors;
 
 /**
  * What a drill does to the database behind its caches, or to one of the processes that use them, its <em>pods</em>.
@@ -33,28 +31,22 @@ public enum DatabaseFault {
 
     /** Its name on the command line, such as {@code end-connections}. */
     public String id() {
-        return name().toLowerCase(Locale.ROOT).replace('_', '-');
+        return Ids.of(this);
     }
 
     /** Reads names separated by commas, or {@code none}. Throws an IllegalArgumentException for an unknown name. */
     public static Set<DatabaseFault> parse(String list) {
+        List<DatabaseFault> known = List.of(values());
         Set<DatabaseFault> faults = EnumSet.noneOf(DatabaseFault.class);
         if (!list.equals("none")) {
             for (String id : list.split(",", -1)) {
-                faults.add(Arrays.stream(values())
-                        .filter(fault -> fault.id().equals(id.strip()))
-                        .findFirst()
-                        .orElseThrow(() -> new IllegalArgumentException("the faults of the database are "
-                                + text(Set.of(values())) + " or none; got '" + id + "'")));
+                faults.add(Ids.parse(
+                        id.strip(),
+                        known,
+                        "the faults of the database are " + Ids.list(known) + " or none; got '" + id + "'"));
             }
         }
         return faults;
-    }
-
-    static String text(Set<DatabaseFault> faults) {
-        return faults.isEmpty()
-                ? "none"
-                : faults.stream().sorted().map(DatabaseFault::id).collect(Collectors.joining(","));
     }
 
     String what() {

@@ -37,20 +37,4 @@ public record DatabaseOutage(
     public boolean isLate(String cache) {
         return backNanos.getOrDefault(cache, 0L) > dueNanos;
     }
-
-    String title() {
-        return kind.what() + " at " + EvidenceText.at(fromNanos);
-    }
-
-    /** One sentence with all its times. */
-    String text() {
-        StringBuilder text = new StringBuilder(title() + (isAlone() ? "" : ", beside another fault")
-                + ": writers back without a cache " + after(withoutCacheNanos));
-        backNanos.forEach((cache, back) -> text.append(", " + cache + " " + after(back)));
-        return text.toString();
-    }
-
-    String after(long moment) {
-        return moment == NEVER ? "not at all" : "after " + VerdictTable.millis(moment - healedNanos);
-    }
 }

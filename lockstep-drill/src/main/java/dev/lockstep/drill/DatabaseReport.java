@@ -2,15 +2,11 @@ package dev.lockstep.drill;
 
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
-import java.util.Map;
-import java.util.function.Function;
 
 /** The report of one drill of caches beside a database: one HTML file that needs no network, readable in light and dark. */
 public final class DatabaseReport {
-    private static final int EVIDENCE_SHOWN = 8;
+
     private static final int COLUMNS = 3;
 
     private static final String MEANING =
@@ -24,31 +20,40 @@ public final class DatabaseReport {
             "The seed decides the schedule of faults, and what each thread does one after the other. Servers and threads keep"
                     + " their own time, so two runs differ.";
 
-    private static final Map<String, String> MEANINGS = Map.of(
-            DatabaseResult.BACK,
-            "The most after a fault of the database that came alone, or after which they were late. It should be under 2 s on an idle machine, and is no part of the verdict. Writers are back when each has"
-                    + " finished two transactions and none stalls afterwards.",
-            DatabaseResult.REFUSED,
-            "Transactions that failed although those 2 s were over. No part of the verdict.",
-            DatabaseResult.FROM_REPLICA,
-            "The caller's own load went to a replica. Such a read is judged like all others.",
-            DatabaseResult.EXCUSED,
-            "Not among the old reads: an older release returned it, or \"soon equal\" counted it while its pod could reach only the replica.",
-            DatabaseResult.ALLOWED,
-            "Older than a commit that had ended before the read began, but the cache had not been told yet, a near cache's"
-                    + " lease had not run out, or a failover had just lost the notification.",
-            DatabaseResult.PART,
-            "What the cache does before a commit and after it. Waits for locks of the application's rows are not in it.");
-
-    private final DatabaseResult result;
-
-    private DatabaseReport(DatabaseResult result) {
-        this.result = result;
-    }
+    private DatabaseReport() {}
 
     /** The whole page. */
     public static String html(DatabaseResult result) {
-        return new DatabaseReport(result).page();
+        Page page = new Page(result.verdict(), result.headline(), result.controls(), about(result));
+        Table<CacheResult> table = result.table();
+        page.tile("Old reads", table, cache -> Words.number(DatabaseResult.found(cache, Disagreement.OLD_READ)));
+        page.tile("Keys left old", table, cache -> Words.number(DatabaseResult.found(cache, Disagreement.LEFT_OLD)));
+        page.tile(
+                "Reads from Redis, outside of faults",
+                table,
+                cache -> Words.percent(cache.figures().calmHits()));
+        page.tile(
+                "Longest that a commit was held up",
+                table,
+                cache -> Words.millis(cache.figures().part().longest()));
+
+        page.timeline(TimelinePicture.of(result), result.faults());
+        page.colour("var(--bad)", "below the line: calls failed; above: cache and database disagreed");
+
+        page.results(table.html(), MEANING);
+        if (!result.outages().isEmpty()) {
+            page.evidence("Faults of the database", "times count from the end of each", result.outageLines());
+        }
+        if (!result.podFaults().isEmpty()) {
+            page.evidence("Faults of single pods", "", result.podFaultLines());
+        }
+        result.caches().forEach(cache -> addEvidence(page, cache));
+
+        page.repeat(result.settings().command(), REPEAT);
+        page.settings("Servers", result.servers());
+        page.settings("Load", result.load());
+        result.caches().forEach(cache -> page.settings(cache.name(), cache.settings()));
+        return page.html(COLUMNS);
     }
 
     /**
@@ -60,148 +65,37 @@ public final class DatabaseReport {
         Page.write(html(result), file);
     }
 
-    private String page() {
-        return new Page(result.verdict(), result.headline())
-                .text("lead", result.controls())
-                .text("about", about())
-                .markup("tiles", tiles())
-                .timeline(TimelinePicture.of(result), marks(), result.faults())
-                .markup("table", Page.table(names(), result.rows(), DatabaseReport::meaning))
-                .text("meaning", MEANING)
-                .markup("evidence", evidence())
-                .text("command", result.settings().command())
-                .text("repeat", REPEAT)
-                .markup("settings", settings())
-                .text("columns", String.valueOf(COLUMNS))
-                .html();
-    }
-
-    private String about() {
+    private static String about(DatabaseResult result) {
         return result.servers().get(0) + " · " + result.servers().get(1) + " · "
                 + result.settings().topology().id() + " · seed "
                 + result.settings().seed() + " · "
-                + (result.lengthNanos() + 500_000_000) / 1_000_000_000 + " s of load · "
+                + Words.seconds(result.lengthNanos()) + " of load · "
                 + result.caches().size() + " caches at once on the same servers, each with rows of its own";
     }
 
-    private String tiles() {
-        Markup tiles = new Markup();
-        tile(tiles, Disagreement.OLD_READ);
-        tile(tiles, Disagreement.LEFT_OLD);
-        tile(
-                tiles,
-                "Reads from Redis, outside of faults",
-                cache -> DatabaseResult.percent(cache.figures().calmHits()));
-        tile(
-                tiles,
-                "Longest that a commit was held up",
-                cache -> VerdictTable.millis(cache.figures().part().longest()));
-        return tiles.toString();
-    }
-
-    private void tile(Markup tiles, Disagreement what) {
-        String title = what.title().substring(0, 1).toUpperCase(Locale.ROOT)
-                + what.title().substring(1);
-        tile(tiles, title, cache -> VerdictTable.number(DatabaseResult.found(cache, what)));
-    }
-
-    private void tile(Markup tiles, String title, Function<CacheResult, String> figure) {
-        Page.tile(tiles, title, names(), result.caches().stream().map(figure).toList());
-    }
-
-    private List<String> names() {
-        return result.caches().stream().map(CacheResult::name).toList();
-    }
-
-    private static Markup marks() {
-        Markup legend = new Markup();
-        Page.colour(legend, "var(--bad)", "below the line: calls failed; above: cache and database disagreed");
-        return legend;
-    }
-
-    private static String meaning(String title) {
-        for (Disagreement what : Disagreement.values()) {
-            if (what.title().equals(title)) {
-                return what.meaning();
-            }
+    private static void addEvidence(Page page, CacheResult cache) {
+        String name = cache.name();
+        Verdict verdict = cache.verdict();
+        if (verdict.kind() == Verdict.Kind.UNKNOWN) {
+            page.evidence(name, "not known", verdict.reasons());
+        } else if (verdict.kind() == Verdict.Kind.INVALID && !cache.isControl()) {
+            page.evidence(name, "broken", verdict.reasons());
         }
-        return MEANINGS.getOrDefault(title, "");
-    }
-
-    private String evidence() {
-        Markup text = new Markup();
-        if (!result.outages().isEmpty()) {
-            list(
-                    text,
-                    " open",
-                    "Faults of the database",
-                    "times count from the end of each",
-                    result.outages().stream().map(DatabaseOutage::text).toList());
+        for (Disagreement.Finding finding : cache.findings()) {
+            List<String> occurrences = finding.found().stream()
+                    .map(Disagreement.Occurrence::evidence)
+                    .toList();
+            page.finding(name + ": " + finding.what().title(), occurrences, finding.judged(), cache.isControl());
         }
-        if (!result.podFaults().isEmpty()) {
-            list(
-                    text,
-                    " open",
-                    "Faults of single pods",
-                    "",
-                    result.podFaults().stream().map(PodFault::text).toList());
+        CacheResult.Figures figures = cache.figures();
+        if (figures.failed() > 0) {
+            page.foldedEvidence(
+                    name + ": calls failed",
+                    Words.number(figures.failed()),
+                    DatabaseResult.failures(figures.failures()));
         }
-        for (CacheResult cache : result.caches()) {
-            if (cache.verdict().kind() == Verdict.Kind.UNKNOWN) {
-                list(text, " open", cache.name(), "not known", cache.verdict().reasons());
-            } else if (cache.verdict().kind() == Verdict.Kind.INVALID && !cache.isControl()) {
-                list(text, " open", cache.name(), "broken", cache.verdict().reasons());
-            }
-            for (Disagreement.Finding finding : cache.findings()) {
-                int count = finding.found().size();
-                if (count > 0) {
-                    List<String> lines = new ArrayList<>(finding.found().stream()
-                            .limit(EVIDENCE_SHOWN)
-                            .map(Disagreement.Occurrence::evidence)
-                            .toList());
-                    if (count > EVIDENCE_SHOWN) {
-                        lines.add("and " + VerdictTable.number(count - EVIDENCE_SHOWN) + " more");
-                    }
-                    String judged =
-                            VerdictTable.number(count) + " of " + VerdictTable.number(finding.judged()) + " judged";
-                    list(
-                            text,
-                            cache.isControl() ? "" : " open",
-                            cache.name() + ": " + finding.what().title(),
-                            judged,
-                            lines);
-                }
-            }
-            if (cache.figures().failed() > 0) {
-                list(
-                        text,
-                        "",
-                        cache.name() + ": calls failed",
-                        VerdictTable.number(cache.figures().failed()),
-                        DatabaseResult.failures(cache.figures().failures()));
-            }
-            if (cache.verdict().kind() == Verdict.Kind.VALID) {
-                list(text, " open", cache.name() + ": nothing to show", "", List.of());
-            }
+        if (verdict.kind() == Verdict.Kind.VALID) {
+            page.evidence(name + ": nothing to show", "", List.of());
         }
-        return text.toString();
-    }
-
-    private static void list(Markup text, String open, String title, String count, List<String> lines) {
-        text.add("<details" + open + "><summary>%s <span>%s</span></summary>", title, count);
-        if (!lines.isEmpty()) {
-            text.add("<ul>");
-            lines.forEach(line -> text.add("<li>%s</li>", line));
-            text.add("</ul>");
-        }
-        text.add("</details>");
-    }
-
-    private String settings() {
-        Markup text = new Markup();
-        Page.list(text, "Servers", result.servers());
-        Page.list(text, "Load", result.load());
-        result.caches().forEach(cache -> Page.list(text, cache.name(), cache.settings()));
-        return text.toString();
     }
 }

@@ -5,7 +5,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
@@ -31,22 +30,11 @@ public record DatabaseResult(
         List<DatabaseOutage> outages,
         List<PodFault> podFaults) {
 
-    /** The title of the row that shows {@link CacheResult.Figures#allowed}. */
-    static final String ALLOWED = "old reads that are allowed";
-
     /** Each fault of the database fails calls in many ways; the report has them all. */
     private static final int FAILURES_SHOWN = 3;
 
     /** For each kind of disagreement. A log often outlives the report. */
     private static final int EVIDENCE_SHOWN = 5;
-
-    static final String FROM_REPLICA = "  from a replica of the database";
-    static final String EXCUSED = "    old, and excused";
-    static final String REFUSED = "  transactions refused after that";
-    static final String BACK = "writers back later than without a cache";
-
-    /** The title of the rows that {@link CacheResult.Part} fills. */
-    static final String PART = "the cache's part of a commit, median";
 
     public DatabaseResult {
         servers = List.copyOf(servers);
@@ -109,8 +97,8 @@ public record DatabaseResult(
     /** The result in one sentence. */
     public String headline() {
         long reads = ours().stream().mapToLong(cache -> cache.figures().reads()).sum();
-        String met = VerdictTable.number(reads) + " reads through " + Headline.count(faults.size(), "fault") + " and "
-                + Headline.count(failovers, "failover");
+        String met = Words.number(reads) + " reads through " + Words.count(faults.size(), "fault") + " and "
+                + Words.count(failovers, "failover");
         Verdict verdict = verdict();
         return switch (verdict.kind()) {
             case VALID -> "Lockstep's caches agreed with the database as promised: " + met + "." + recovery();
@@ -127,7 +115,7 @@ public record DatabaseResult(
                 .count();
         return outages.isEmpty()
                 ? ""
-                : " Writers came back after " + Headline.count(outages.size(), "fault") + " of the database"
+                : " Writers came back after " + Words.count(outages.size(), "fault") + " of the database"
                         + (late == 0 ? "." : ", and were late after " + late + ".");
     }
 
@@ -143,7 +131,7 @@ public record DatabaseResult(
                 most = Math.max(most, Math.max(0, back - outage.withoutCacheNanos()));
             }
         }
-        return most < 0 ? "-" : VerdictTable.millis(most);
+        return most < 0 ? "-" : Words.millis(most);
     }
 
     /** The result of each control, in one sentence. */
@@ -164,28 +152,58 @@ public record DatabaseResult(
 
     /** The result as rows of a table, the verdicts first: a cell for each cache. */
     public List<VerdictTable.Row> rows() {
-        List<VerdictTable.Row> rows = new ArrayList<>();
-        rows.add(VerdictTable.verdicts(caches, CacheResult::verdict));
+        return table().rows();
+    }
+
+    Table<CacheResult> table() {
+        Table<CacheResult> table = new Table<>(caches, CacheResult::name, CacheResult::verdict);
         for (Disagreement what : Disagreement.values()) {
-            rows.add(VerdictTable.counts(what.title(), caches, cache -> found(cache, what)));
+            table.finding(
+                    what.title(),
+                    what.meaning(),
+                    cache -> Words.number(found(cache, what)),
+                    cache -> found(cache, what) > 0);
         }
-        rows.add(VerdictTable.row(BACK, caches, this::later, cache -> false));
-        rows.add(plain(REFUSED, figures -> VerdictTable.number(figures.refused())));
-        rows.add(plain(ALLOWED, figures -> VerdictTable.number(figures.allowed())));
-        rows.add(plain("reads", figures -> VerdictTable.number(figures.reads())));
-        rows.add(plain("  from Redis", figures -> percent(figures.hits())));
-        rows.add(plain("  from Redis, outside of faults", figures -> percent(figures.calmHits())));
-        rows.add(plain("  from a near cache", figures -> VerdictTable.number(figures.nearHits())));
-        rows.add(plain(FROM_REPLICA, figures -> VerdictTable.number(figures.fromReplica())));
-        rows.add(plain(EXCUSED, figures -> VerdictTable.number(figures.excused())));
-        rows.add(plain("values refreshed ahead", figures -> VerdictTable.number(figures.refreshes())));
-        rows.add(plain("transactions committed", figures -> VerdictTable.number(figures.commits())));
-        rows.add(plain("calls failed", figures -> VerdictTable.number(figures.failed())));
-        rows.add(plain(PART, figures -> millis(figures.part().median())));
-        rows.add(plain(
-                "  99% outside of faults", figures -> millis(figures.part().p99())));
-        rows.add(plain("  longest", figures -> millis(figures.part().longest())));
-        return rows;
+        table.figure(
+                "writers back later than without a cache",
+                "The most after a fault of the database that came alone, or after which they were late. It should be under 2 s on an idle machine, and is no part of the verdict. Writers are back when each has"
+                        + " finished two transactions and none stalls afterwards.",
+                this::later);
+        table.count(
+                "  transactions refused after that",
+                "Transactions that failed although those 2 s were over. No part of the verdict.",
+                cache -> cache.figures().refused());
+        table.count(
+                "old reads that are allowed",
+                "Older than a commit that had ended before the read began, but the cache had not been told yet, a near cache's"
+                        + " lease had not run out, or a failover had just lost the notification.",
+                cache -> cache.figures().allowed());
+        table.count("reads", cache -> cache.figures().reads());
+        table.figure("  from Redis", cache -> Words.percent(cache.figures().hits()));
+        table.figure(
+                "  from Redis, outside of faults",
+                cache -> Words.percent(cache.figures().calmHits()));
+        table.count("  from a near cache", cache -> cache.figures().nearHits());
+        table.count(
+                "  from a replica of the database",
+                "The caller's own load went to a replica. Such a read is judged like all others.",
+                cache -> cache.figures().fromReplica());
+        table.count(
+                "    old, and excused",
+                "Not among the old reads: an older release returned it, or \"soon equal\" counted it while its pod could reach only the replica.",
+                cache -> cache.figures().excused());
+        table.count("values refreshed ahead", cache -> cache.figures().refreshes());
+        table.count("transactions committed", cache -> cache.figures().commits());
+        table.count("calls failed", cache -> cache.figures().failed());
+        table.figure(
+                "the cache's part of a commit, median",
+                "What the cache does before a commit and after it. Waits for locks of the application's rows are not in it.",
+                cache -> millis(cache.figures().part().median()));
+        table.figure(
+                "  99% outside of faults",
+                cache -> millis(cache.figures().part().p99()));
+        table.figure("  longest", cache -> millis(cache.figures().part().longest()));
+        return table;
     }
 
     static long found(CacheResult cache, Disagreement what) {
@@ -195,33 +213,17 @@ public record DatabaseResult(
                 .sum();
     }
 
-    private VerdictTable.Row plain(String title, Function<CacheResult.Figures, String> cell) {
-        return VerdictTable.row(title, caches, cache -> cell.apply(cache.figures()), cache -> false);
-    }
-
-    /** Formats a share from 0 to 1. A negative share means that there was nothing to count. */
-    static String percent(double share) {
-        return share < 0 ? "-" : String.format(Locale.ROOT, "%.1f%%", share * 100);
-    }
-
-    static String millis(long nanos) {
+    private static String millis(long nanos) {
         return nanos < 0 ? "-" : String.format(Locale.ROOT, "%,.1f ms", nanos / 1e6);
     }
 
     /** The table and the reasons of each verdict as text of a fixed width. */
     public String text() {
-        StringBuilder text = new StringBuilder(
-                VerdictTable.text(rows(), caches.stream().map(CacheResult::name).toList()));
-        outages.forEach(outage -> text.append("  " + outage.text() + "\n"));
-        podFaults.forEach(fault -> text.append("  " + fault.text() + "\n"));
+        StringBuilder text = new StringBuilder(table().text());
+        outageLines().forEach(line -> text.append("  " + line + "\n"));
+        podFaultLines().forEach(line -> text.append("  " + line + "\n"));
         for (CacheResult cache : caches) {
-            cache.verdict()
-                    .reasons()
-                    .forEach(reason -> text.append("  ")
-                            .append(cache.name())
-                            .append(": ")
-                            .append(reason)
-                            .append('\n'));
+            cache.verdict().reasons().forEach(reason -> text.append("  " + cache.name() + ": " + reason + "\n"));
             if (!cache.isControl()) {
                 cache.findings().stream()
                         .flatMap(finding -> finding.found().stream().limit(EVIDENCE_SHOWN))
@@ -229,11 +231,7 @@ public record DatabaseResult(
             }
             failures(cache.figures().failures()).stream()
                     .limit(FAILURES_SHOWN)
-                    .forEach(line -> text.append("  ")
-                            .append(cache.name())
-                            .append(", failed: ")
-                            .append(line)
-                            .append('\n'));
+                    .forEach(line -> text.append("  " + cache.name() + ", failed: " + line + "\n"));
         }
         return text.toString();
     }
@@ -242,7 +240,32 @@ public record DatabaseResult(
     static List<String> failures(Map<String, Long> failures) {
         return failures.entrySet().stream()
                 .sorted(Map.Entry.<String, Long>comparingByValue().reversed().thenComparing(Map.Entry.comparingByKey()))
-                .map(failure -> VerdictTable.number(failure.getValue()) + " × " + failure.getKey())
+                .map(failure -> Words.number(failure.getValue()) + " × " + failure.getKey())
+                .toList();
+    }
+
+    /** One sentence for each fault of the database, with all its times. */
+    List<String> outageLines() {
+        return outages.stream().map(DatabaseResult::line).toList();
+    }
+
+    private static String line(DatabaseOutage outage) {
+        StringBuilder text = new StringBuilder(outage.kind().what() + " at " + Words.at(outage.fromNanos())
+                + (outage.isAlone() ? "" : ", beside another fault") + ": writers back without a cache "
+                + after(outage, outage.withoutCacheNanos()));
+        outage.backNanos().forEach((cache, back) -> text.append(", " + cache + " " + after(outage, back)));
+        return text.toString();
+    }
+
+    private static String after(DatabaseOutage outage, long moment) {
+        return moment == DatabaseOutage.NEVER ? "not at all" : "after " + Words.millis(moment - outage.healedNanos());
+    }
+
+    /** One sentence for each fault of a pod. */
+    List<String> podFaultLines() {
+        return podFaults.stream()
+                .map(fault -> "pod " + fault.pod() + " " + fault.kind().what() + " from " + Words.at(fault.fromNanos())
+                        + " to " + Words.at(fault.healedNanos()))
                 .toList();
     }
 }

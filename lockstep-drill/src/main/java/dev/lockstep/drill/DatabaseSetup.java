@@ -44,18 +44,4 @@ public record DatabaseSetup(
     public DatabaseSetup withFaults(Set<DatabaseFault> others) {
         return new DatabaseSetup(others, databaseBin, driver, pgpoolBin, olderRelease, controls);
     }
-
-    /** Its part of a command line. */
-    String options() {
-        return option("--database-faults", faults.equals(USUAL.faults) ? null : DatabaseFault.text(faults))
-                + option("--database-bin", databaseBin)
-                + option("--database-driver", driver)
-                + option("--pgpool-bin", pgpoolBin)
-                + option("--older-release", olderRelease)
-                + (controls ? "" : " --no-controls");
-    }
-
-    private static String option(String name, @Nullable Object value) {
-        return value == null ? "" : " " + name + " " + value;
-    }
 }

@@ -10,17 +10,24 @@ import java.util.List;
 public enum Disagreement {
     OLD_READ(
             "old reads",
+            "old read",
             "A read got an older value than one that it had to see: its commit had ended before the read began."),
     LEFT_OLD(
             "keys left old",
+            "key left old",
             "At the end, when everybody had been quiet for a moment, a read got an older value than it had to."),
-    NEVER_COMMITTED("reads of what was never committed", "A read got a value that no transaction had committed.");
+    NEVER_COMMITTED(
+            "reads of what was never committed",
+            "read of what was never committed",
+            "A read got a value that no transaction had committed.");
 
     private final String title;
+    private final String singular;
     private final String meaning;
 
-    Disagreement(String title, String meaning) {
+    Disagreement(String title, String singular, String meaning) {
         this.title = title;
+        this.singular = singular;
         this.meaning = meaning;
     }
 
@@ -31,8 +38,7 @@ public enum Disagreement {
 
     /** Such as {@code 1 old read}. */
     String counted(long number) {
-        String noun = number == 1 ? title.replace("reads", "read").replace("keys", "key") : title;
-        return VerdictTable.number(number) + " " + noun;
+        return Words.number(number) + " " + (number == 1 ? singular : title);
     }
 
     /** One sentence. */

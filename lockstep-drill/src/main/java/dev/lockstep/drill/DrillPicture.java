@@ -68,12 +68,12 @@ public final class DrillPicture {
     }
 
     private static List<Figure> figures(ClientResult client) {
-        int stale = VerdictTable.count(client, Anomaly.OWN_WRITE_NOT_READ);
+        int stale = ClientTable.count(client, Anomaly.OWN_WRITE_NOT_READ);
         long failed = client.figures().callsFailed();
         return List.of(
-                new Figure("old", VerdictTable.number(stale), stale == 1 ? "stale read" : "stale reads"),
+                new Figure("old", Words.number(stale), stale == 1 ? "stale read" : "stale reads"),
                 new Figure("none", seconds(client.figures().writes().stall()), "without a write"),
-                new Figure("", VerdictTable.number(failed), failed == 1 ? "call failed" : "calls failed"));
+                new Figure("", Words.number(failed), failed == 1 ? "call failed" : "calls failed"));
     }
 
     private String draw() {

@@ -2,11 +2,9 @@ package dev.lockstep.drill;
 
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.EnumSet;
-import java.util.Locale;
+import java.util.List;
 import java.util.Set;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,7 +44,7 @@ public record DrillSettings(
 
         /** Its name in lower case. */
         public String id() {
-            return name().toLowerCase(Locale.ROOT);
+            return Ids.of(this);
         }
 
         String withArticle() {
@@ -59,11 +57,8 @@ public record DrillSettings(
          * @throws IllegalArgumentException if there is no such topology
          */
         public static Topology parse(String id) {
-            return Arrays.stream(values())
-                    .filter(topology -> topology.id().equals(id))
-                    .findFirst()
-                    .orElseThrow(() -> new IllegalArgumentException(
-                            "the topology must be sentinel, cluster or endpoint; got '" + id + "'"));
+            return Ids.parse(
+                    id, List.of(values()), "the topology must be sentinel, cluster or endpoint; got '" + id + "'");
         }
     }
 
@@ -84,7 +79,7 @@ public record DrillSettings(
             require(rate >= 10 && rate <= 100_000, "rate must be 10 to 100000 calls/s; got " + rate);
             require(
                     timeout.toMillis() >= 100 && timeout.toSeconds() <= 60,
-                    "the timeout of a call must be 100 ms to 60 s; got " + text(timeout));
+                    "the timeout of a call must be 100 ms to 60 s; got " + Words.duration(timeout));
         }
     }
 
@@ -92,7 +87,7 @@ public record DrillSettings(
         require(!faults.isEmpty(), "a drill needs at least one fault to draw from");
         require(
                 duration.toSeconds() >= 5 && duration.toHours() <= 1,
-                "the duration must be 5 s to 1 h; got " + text(duration));
+                "the duration must be 5 s to 1 h; got " + Words.duration(duration));
         for (FaultKind fault : faults) {
             require(fault.fits(topology), fault.id() + " cannot be applied to " + topology.withArticle());
         }
@@ -188,36 +183,19 @@ public record DrillSettings(
 
     /** The command line that runs the same drill again. */
     public String command() {
-        StringBuilder command = new StringBuilder("lockstep drill");
-        if (topology != Topology.SENTINEL) {
-            command.append(" --topology ").append(topology.id());
-        }
-        if (endpoint != null && !endpoint.equals(DrillEndpoint.USUAL)) {
-            command.append(" --endpoint ").append(endpoint.id());
+        RepeatCommand command = new RepeatCommand().option("--topology", topology, Topology.SENTINEL);
+        if (endpoint != null) {
+            command.option("--endpoint", endpoint.id(), DrillEndpoint.USUAL.id());
         }
         if (!isStory) {
-            command.append(" --seed ").append(seed).append(" --duration ").append(text(duration));
-            if (!faults.equals(usualFaults(topology))) {
-                command.append(" --faults ")
-                        .append(faults.stream().map(FaultKind::id).collect(Collectors.joining(",")));
-            }
+            command.option("--seed", seed)
+                    .option("--duration", duration)
+                    .option("--faults", Ids.list(faults), Ids.list(usualFaults(topology)));
         }
-        if (load.threads() != Load.USUAL.threads()) {
-            command.append(" --threads ").append(load.threads());
-        }
-        if (load.rate() != Load.USUAL.rate()) {
-            command.append(" --rate ").append(load.rate());
-        }
-        if (!load.timeout().equals(Load.USUAL.timeout())) {
-            command.append(" --timeout ").append(text(load.timeout()));
-        }
-        if (serverBin != null) {
-            command.append(" --server-bin ").append(serverBin);
-        }
-        return command.toString();
-    }
-
-    static String text(Duration duration) {
-        return duration.toMillis() % 1_000 == 0 ? duration.toSeconds() + "s" : duration.toMillis() + "ms";
+        return command.option("--threads", load.threads(), Load.USUAL.threads())
+                .option("--rate", load.rate(), Load.USUAL.rate())
+                .option("--timeout", load.timeout(), Load.USUAL.timeout())
+                .option("--server-bin", serverBin)
+                .toString();
     }
 }

@@ -2,7 +2,6 @@ package dev.lockstep.drill;
 
 import java.util.Arrays;
 import java.util.EnumSet;
-import java.util.Locale;
 import java.util.Set;
 import java.util.stream.Collectors;
 
@@ -63,7 +62,7 @@ public enum FaultKind {
 
     /** The name by which {@link #parse} knows it. */
     public String id() {
-        return name().toLowerCase(Locale.ROOT).replace('_', '-');
+        return Ids.of(this);
     }
 
     /** What happens to its target, in a few words. */
@@ -193,18 +192,15 @@ public enum FaultKind {
      * @throws IllegalArgumentException if a name is unknown for this kind of deployment; the message lists the known ones
      */
     public static Set<FaultKind> parse(String list, DrillSettings.Topology topology) {
-        Set<FaultKind> all = known(topology);
         if (list.strip().equals("all")) {
             return all(topology);
         }
+        Set<FaultKind> known = known(topology);
+        String advice = " of " + topology.withArticle() + ". Known are: all, "
+                + Ids.list(known).replace(",", ", ");
         Set<FaultKind> kinds = EnumSet.noneOf(FaultKind.class);
         for (String id : list.split(",", -1)) {
-            kinds.add(all.stream()
-                    .filter(kind -> kind.id().equals(id.strip()))
-                    .findFirst()
-                    .orElseThrow(() -> new IllegalArgumentException("Unknown fault '" + id.strip()
-                            + "' of " + topology.withArticle() + ". Known are: all, "
-                            + all.stream().map(FaultKind::id).collect(Collectors.joining(", ")))));
+            kinds.add(Ids.parse(id.strip(), known, "Unknown fault '" + id.strip() + "'" + advice));
         }
         return kinds;
     }

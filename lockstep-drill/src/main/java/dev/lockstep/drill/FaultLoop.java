@@ -79,12 +79,11 @@ final class FaultLoop {
             if (fault.healed < 0 && now >= ends && mayHeal(fault)) {
                 heal(fault, now);
             } else if (fault.healed < 0 && now > ends + PATIENCE_NANOS) {
-                giveUp("The fault \"" + text(fault) + "\" had not taken effect after "
-                        + EvidenceText.at(now - fault.from));
+                giveUp("The fault \"" + text(fault) + "\" had not taken effect after " + Words.at(now - fault.from));
             }
             if (fault.healed >= 0 && now > fault.healed + PATIENCE_NANOS) {
-                giveUp("The deployment was not whole again " + EvidenceText.at(now - fault.healed) + " after \""
-                        + text(fault) + "\" was healed: " + poller.trouble());
+                giveUp("The deployment was not whole again " + Words.at(now - fault.healed) + " after \"" + text(fault)
+                        + "\" was healed: " + poller.trouble());
             }
             anyHealed |= isHealed(fault, now);
         }
@@ -119,7 +118,7 @@ final class FaultLoop {
         if (!canBegin(step.fault()) || waitsForNext(step)) {
             waitingSince = waitingSince < 0 ? now : waitingSince;
             if (now > waitingSince + PATIENCE_NANOS) {
-                giveUp("The deployment was not whole again " + EvidenceText.at(now - waitingSince) + " after "
+                giveUp("The deployment was not whole again " + Words.at(now - waitingSince) + " after "
                         + step.fault().kind().id() + " was due: " + poller.trouble());
             }
             return;

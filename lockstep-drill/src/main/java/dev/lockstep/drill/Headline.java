@@ -13,8 +13,8 @@ final class Headline {
     /** The verdict on the client under test, in one sentence. */
     static String of(DrillResult result) {
         ClientResult client = result.clients().get(0);
-        String calls = VerdictTable.number(client.figures().calls()) + " calls through "
-                + count(result.faults().size(), "fault") + failovers(result) + ".";
+        String calls = Words.number(client.figures().calls()) + " calls through "
+                + Words.count(result.faults().size(), "fault") + failovers(result) + ".";
         return inShort(result)
                 + switch (result.verdict().kind()) {
                     case VALID -> ": " + calls;
@@ -28,12 +28,12 @@ final class Headline {
         ClientResult client = result.clients().get(0);
         if (serversLostWrites(result)) {
             return "Without the guard, the servers lost "
-                    + count(client.figures().lost(), "write");
+                    + Words.count(client.figures().lost(), "write");
         }
         return switch (result.verdict().kind()) {
             case VALID ->
                 client.name() + " kept every promise" + (client.notJudged().isEmpty() ? "" : " that it made here");
-            case INVALID -> client.name() + " broke " + count(client.violations(), "promise");
+            case INVALID -> client.name() + " broke " + Words.count(client.violations(), "promise");
             case UNKNOWN -> "The drill did not see enough";
         };
     }
@@ -70,22 +70,18 @@ final class Headline {
             List<String> met = new ArrayList<>();
             for (Finding finding : control.findings()) {
                 if (!finding.violations().isEmpty()) {
-                    met.add(VerdictTable.number(finding.violations().size()) + " × "
+                    met.add(Words.number(finding.violations().size()) + " × "
                             + finding.anomaly().title());
                 }
             }
-            met.add(count(control.figures().callsFailed(), "failed call"));
-            met.add(VerdictTable.millis(control.figures().writes().stall()) + " without a write");
+            met.add(Words.count(control.figures().callsFailed(), "failed call"));
+            met.add(Words.millis(control.figures().writes().stall()) + " without a write");
             sentences.add(control.name() + ", at the same time on the same servers: " + String.join(", ", met) + ".");
         }
         return String.join(" ", sentences);
     }
 
     private static String failovers(DrillResult result) {
-        return result.failovers() == 0 ? "" : " and " + count(result.failovers(), "failover");
-    }
-
-    static String count(long number, String noun) {
-        return VerdictTable.number(number) + " " + noun + (number == 1 ? "" : "s");
+        return result.failovers() == 0 ? "" : " and " + Words.count(result.failovers(), "failover");
     }
 }

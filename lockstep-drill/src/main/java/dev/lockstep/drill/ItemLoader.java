@@ -46,8 +46,8 @@ final class ItemLoader implements Loader<Integer, String> {
         Items.Answer answer = items.load(database, row);
         TimeUnit.MILLISECONDS.sleep(workload.loadMillis());
         String value = answer.version().text() + " " + Thread.currentThread().getName() + " loaded it from "
-                + (answer.fromReplica() ? "a replica" : "the primary") + " between " + EvidenceText.at(began) + " and "
-                + EvidenceText.at(clock.getAsLong());
+                + (answer.fromReplica() ? "a replica" : "the primary") + " between " + Words.at(began) + " and "
+                + Words.at(clock.getAsLong());
         if (answer.fromReplica()) {
             FROM_REPLICA.get().put(row, value);
         }

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -44,7 +45,7 @@ final class Judge {
         List<Finding> findings = Checker.all(conditions.faults()).stream()
                 .flatMap(checker -> checker.check(history).stream())
                 .filter(finding ->
-                        !finding.anomaly().isAllowedWithout(history.unkept().keySet()))
+                        !isAllowed(finding.anomaly(), history.unkept().keySet()))
                 .sorted(Comparator.comparing(Finding::anomaly))
                 .toList();
         Figures figures = Measurement.figures(history, conditions.lengthNanos(), readsByReplica);
@@ -119,5 +120,11 @@ final class Judge {
         return history.keys().stream()
                 .filter(key -> !history.finals().containsKey(key.id()))
                 .collect(Collectors.groupingBy(Key::type, Collectors.counting()));
+    }
+
+    /** Whether a client may show this anomaly, because it has said that it does not keep these promises. */
+    static boolean isAllowed(Anomaly anomaly, Set<Promise> unkept) {
+        return (anomaly == Anomaly.ROLLBACK_NOT_REPORTED && unkept.contains(Promise.LOSSES_REPORTED))
+                || (anomaly == Anomaly.CONFIRMED_WRITE_LOST && unkept.contains(Promise.DURABLE_WRITES));
     }
 }

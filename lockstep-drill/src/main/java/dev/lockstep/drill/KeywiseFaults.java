@@ -76,7 +76,7 @@ final class KeywiseFaults {
     private void expect(String command, BooleanSupplier followed) throws InterruptedException {
         awaited++;
         if (!waiter.holdsWithin(followed, BOUND)) {
-            missed.add("the target did not follow " + command + " within " + DrillSettings.text(BOUND));
+            missed.add("the target did not follow " + command + " within " + Words.duration(BOUND));
         }
     }
 

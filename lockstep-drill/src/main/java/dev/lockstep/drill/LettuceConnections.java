@@ -69,7 +69,7 @@ record LettuceConnections(
             ClientOptions.Builder options = ClientOptions.builder().timeoutOptions(TimeoutOptions.enabled(timeout));
             List<String> settings = new ArrayList<>(List.of(
                     "RedisClient, one connection to each address",
-                    "timeout " + DrillSettings.text(timeout),
+                    "timeout " + Words.duration(timeout),
                     "TimeoutOptions.enabled"));
             if (model.kind() == EndpointKind.TWEMPROXY) {
                 options.protocolVersion(ProtocolVersion.RESP2)
@@ -107,7 +107,7 @@ record LettuceConnections(
                     replicas.sync(),
                     List.of(
                             "MasterReplica.connect, one connection with ReadFrom.MASTER and one with ReadFrom.REPLICA_PREFERRED",
-                            "timeout " + DrillSettings.text(primary.getTimeout()),
+                            "timeout " + Words.duration(primary.getTimeout()),
                             "TimeoutOptions.enabled"),
                     () -> {
                         primary.close();
@@ -141,9 +141,9 @@ record LettuceConnections(
                     replicas.sync(),
                     List.of(
                             "RedisClusterClient, one connection with ReadFrom.MASTER and one with ReadFrom.REPLICA_PREFERRED",
-                            "topology refresh every " + DrillSettings.text(REFRESH)
+                            "topology refresh every " + Words.duration(REFRESH)
                                     + " and by every adaptive trigger (its default)",
-                            "timeout " + DrillSettings.text(primary.getTimeout()),
+                            "timeout " + Words.duration(primary.getTimeout()),
                             "TimeoutOptions.enabled"),
                     () -> {
                         primary.close();

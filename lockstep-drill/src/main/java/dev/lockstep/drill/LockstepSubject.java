@@ -92,7 +92,7 @@ final class LockstepSubject implements Subject {
     @Override
     public List<String> settings() {
         return List.of(
-                "timeout " + DrillSettings.text(context.timeout()),
+                "timeout " + Words.duration(context.timeout()),
                 "onRollback FAIL in every fourth session, REPORT in the others",
                 "every 200th call hands its session over as text",
                 asksForReplicas()

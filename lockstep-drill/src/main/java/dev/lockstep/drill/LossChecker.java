@@ -47,7 +47,7 @@ final class LossChecker implements Checker {
                             Anomaly.CONFIRMED_WRITE_LOST,
                             write.returned(),
                             "Element " + write.value() + " was confirmed by " + whom + " at "
-                                    + EvidenceText.at(write.returned()) + " and is not in " + key.name()));
+                                    + Words.at(write.returned()) + " and is not in " + key.name()));
                 }
             }
             long told = history.toldLost(key);

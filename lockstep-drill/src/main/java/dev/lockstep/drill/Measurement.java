@@ -1,6 +1,6 @@
 package dev.lockstep.drill;
 
-import java.util.Arrays;
+import dev.lockstep.drill.Buckets.Series;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -9,7 +9,6 @@ import java.util.function.ToLongFunction;
 
 /** Figures and throughput of a history. Pure functions. */
 final class Measurement {
-    static final long BUCKET_NANOS = 250_000_000;
 
     private Measurement() {}
 
@@ -80,32 +79,17 @@ final class Measurement {
     }
 
     static Throughput throughput(History history, List<Finding> findings, long lengthNanos) {
-        int buckets = (int) (lengthNanos / BUCKET_NANOS) + 1;
-        Integer[][] counts = new Integer[5][buckets];
-        for (Integer[] row : counts) {
-            Arrays.fill(row, 0);
-        }
+        Buckets buckets = new Buckets(lengthNanos);
         for (RecordedCall call : history.calls()) {
-            int row = !call.ok() ? 2 : call.op().isRead() ? 0 : 1;
-            int bucket = bucket(call.returned(), buckets);
-            counts[row][bucket]++;
-            counts[4][bucket] += isUnconfirmed(call) ? 1 : 0;
-        }
-        for (Finding finding : findings) {
-            for (Violation violation : finding.violations()) {
-                counts[3][bucket(violation.atNanos(), buckets)]++;
+            Series succeeded = call.op().isRead() ? Series.READS : Series.WRITES;
+            buckets.count(call.ok() ? succeeded : Series.FAILED, call.returned());
+            if (isUnconfirmed(call)) {
+                buckets.count(Series.UNCONFIRMED, call.returned());
             }
         }
-        return new Throughput(
-                BUCKET_NANOS,
-                List.of(counts[0]),
-                List.of(counts[1]),
-                List.of(counts[2]),
-                List.of(counts[3]),
-                List.of(counts[4]));
-    }
-
-    private static int bucket(long nanos, int buckets) {
-        return (int) Math.max(0, Math.min(buckets - 1, nanos / BUCKET_NANOS));
+        for (Finding finding : findings) {
+            finding.violations().forEach(violation -> buckets.count(Series.VIOLATIONS, violation.atNanos()));
+        }
+        return buckets.throughput();
     }
 }

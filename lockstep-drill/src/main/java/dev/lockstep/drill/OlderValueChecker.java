@@ -22,7 +22,7 @@ final class OlderValueChecker implements Checker {
             judged++;
             RecordedCall due = confirmed.missed(read.key(), read.value(), read.invoked(), read.returned());
             if (due != null) {
-                violations.add(violation(read.returned(), EvidenceText.of(read, history.key(read)), due));
+                violations.add(violation(read.returned(), read.describe(history.key(read)), due));
             }
         }
         for (Key key : history.keys()) {
@@ -44,7 +44,7 @@ final class OlderValueChecker implements Checker {
         return new Violation(
                 Anomaly.OLDER_VALUE_RETURNED,
                 at,
-                seen + ", although " + due.value() + " was confirmed at " + EvidenceText.at(due.returned())
+                seen + ", although " + due.value() + " was confirmed at " + Words.at(due.returned())
                         + " and no failover can have lost it");
     }
 }

@@ -19,7 +19,7 @@ final class OutOfNowhereChecker implements Checker {
                 judged++;
                 String wrong = writes.objection(read.key(), read.value(), read.returned());
                 if (wrong != null) {
-                    violations.add(violation(read.returned(), EvidenceText.of(read, history.key(read)) + wrong));
+                    violations.add(violation(read.returned(), read.describe(history.key(read)) + wrong));
                 }
             }
         }

@@ -6,40 +6,145 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.function.UnaryOperator;
+import java.util.function.Function;
 
 /** The page of a report, put together part by part: one HTML file that needs no network. */
 final class Page {
 
-    private final Map<String, String> parts = new LinkedHashMap<>();
+    private static final int EVIDENCE_SHOWN = 8;
 
-    Page(Verdict verdict, String headline) {
+    /** The markup for each placeholder of report.html, which has its name in double braces. */
+    private final Map<String, Object> parts = new LinkedHashMap<>();
+
+    private final Markup tiles = new Markup();
+    private final Markup legend = new Markup();
+    private final Markup evidence = new Markup();
+    private final Markup settings = new Markup();
+
+    /**
+     * @param lead what follows the headline
+     * @param about the servers and the load, in one line
+     */
+    Page(Verdict verdict, String headline, String lead, String about) {
+        parts.put("style", resource("report.css"));
+        parts.putAll(Map.of("tiles", tiles, "legend", legend, "evidence", evidence, "settings", settings));
         text("title", verdict.kind() + ": " + headline);
         text("verdict", verdict.kind().name());
         text("headline", headline);
+        text("lead", lead);
+        text("about", about);
         text("footer", "Written by lockstep drill. This page is one file and asks nothing of any network.");
     }
 
-    /** Fills the template's placeholder of this name, which is in double braces. */
-    Page text(String name, String text) {
-        return markup(name, Markup.escaped(text));
+    private void text(String placeholder, String text) {
+        parts.put(placeholder, Markup.escaped(text));
     }
 
-    /** The same, already escaped. */
-    Page markup(String name, String part) {
-        parts.put(name, part);
-        return this;
+    /** Adds a tile with one figure for each column of the table. */
+    <T> void tile(String title, Table<T> table, Function<T, String> figure) {
+        tile(title, table.names(), table.cells(figure));
     }
 
-    /** The whole page. */
-    String html() {
-        String page = resource("report.html").replace("{{style}}", resource("report.css"));
-        for (Map.Entry<String, String> part : parts.entrySet()) {
-            page = page.replace("{{" + part.getKey() + "}}", part.getValue());
+    /** Adds a tile of named figures under a title. The first figure is highlighted. */
+    void tile(String title, List<String> names, List<String> figures) {
+        tiles.add("<div class=\"tile\"><h3>%s</h3><dl>", title);
+        for (int i = 0; i < names.size(); i++) {
+            String main = i == 0 ? " class=\"main\"" : "";
+            tiles.add("<dt" + main + ">%s</dt><dd" + main + ">%s</dd>", names.get(i), figures.get(i));
+        }
+        tiles.add("</dl></div>");
+    }
+
+    /** Shows a {@link TimelinePicture} with its script, its legend and its table of faults. */
+    void timeline(String picture, List<FaultWindow> faults) {
+        picture(picture, faults(faults));
+        parts.put("readout", "\n<p id=\"readout\">Point at the picture to read it.</p>\n");
+        parts.put("script", "<script>\n" + resource("report.js") + "</script>\n");
+        for (NodeLane.State state : NodeLane.State.values()) {
+            colour(TimelinePicture.fill(state), TimelinePicture.word(state));
+        }
+        colour("var(--write)", "writes");
+        colour("var(--read)", "reads");
+        colour("var(--fault-fill)", "fault");
+        colour("var(--settle-fill)", "healed, not yet whole");
+    }
+
+    /** Shows a picture that has no script, and the rows of its table of faults. */
+    void picture(String svg, String faultRows) {
+        parts.putAll(Map.of("timeline", svg, "faults", faultRows, "readout", "", "script", ""));
+    }
+
+    /** Adds one colour and its meaning to the picture's legend. */
+    void colour(String fill, String meaning) {
+        legend.add("<span><i style=\"background:" + fill + "\"></i>%s</span>", meaning);
+    }
+
+    /** Shows the rows of the table of results, and below it what each verdict means. */
+    void results(String rows, String meaning) {
+        parts.put("table", rows);
+        text("meaning", meaning);
+    }
+
+    /** Adds a list of evidence. The note stands beside the title, and may be empty. */
+    void evidence(String title, String note, List<String> lines) {
+        details("<details open>", title, note, lines);
+    }
+
+    /** As {@link #evidence}, but the reader must click to see the list. */
+    void foldedEvidence(String title, String note, List<String> lines) {
+        details("<details>", title, note, lines);
+    }
+
+    /** Adds the first occurrences of a broken promise to the evidence, and says how many there are. */
+    void finding(String title, List<String> occurrences, long judged, boolean folded) {
+        int count = occurrences.size();
+        List<String> lines = new ArrayList<>(occurrences.subList(0, Math.min(count, EVIDENCE_SHOWN)));
+        if (count > EVIDENCE_SHOWN) {
+            lines.add("and " + Words.number(count - EVIDENCE_SHOWN) + " more");
+        }
+        if (count > 0) {
+            String note = Words.number(count) + " of " + Words.number(judged) + " judged";
+            details(folded ? "<details>" : "<details open>", title, note, lines);
+        }
+    }
+
+    private void details(String tag, String title, String note, List<String> lines) {
+        evidence.add(tag + "<summary>%s <span>%s</span></summary>", title, note);
+        if (!lines.isEmpty()) {
+            evidence.add("<ul>");
+            lines.forEach(line -> evidence.add("<li>%s</li>", line));
+            evidence.add("</ul>");
+        }
+        evidence.add("</details>");
+    }
+
+    /** Shows the command line that repeats the drill, and how exactly it does so. */
+    void repeat(String command, String howExactly) {
+        text("command", command);
+        text("repeat", howExactly);
+    }
+
+    /** Adds a column of settings. */
+    void settings(String title, List<String> lines) {
+        settings.add("<div><h3>%s</h3><ul>", title);
+        lines.forEach(line -> settings.add("<li><code>%s</code></li>", line));
+        settings.add("</ul></div>");
+    }
+
+    /** The whole page, with so many columns of settings side by side. */
+    String html(int columns) {
+        text("columns", String.valueOf(columns));
+        if (evidence.toString().isEmpty()) {
+            evidence("Nothing to show", "", List.of());
+        }
+        String page = resource("report.html");
+        for (Map.Entry<String, Object> part : parts.entrySet()) {
+            page = page.replace("{{" + part.getKey() + "}}", part.getValue().toString());
         }
         return page;
     }
@@ -57,32 +162,6 @@ final class Page {
         }
     }
 
-    /** Adds one colour and its meaning to a legend. */
-    static void colour(Markup legend, String fill, String text) {
-        legend.add("<span><i style=\"background:" + fill + "\"></i>%s</span>", text);
-    }
-
-    /**
-     * Adds a {@link TimelinePicture} with its script, its legend and its table of faults.
-     *
-     * @param marks the part of the legend that depends on the kind of drill
-     */
-    Page timeline(String picture, Markup marks, List<FaultWindow> faults) {
-        Markup legend = new Markup();
-        for (NodeLane.State state : NodeLane.State.values()) {
-            colour(legend, TimelinePicture.fill(state), TimelinePicture.word(state));
-        }
-        colour(legend, "var(--write)", "writes");
-        colour(legend, "var(--read)", "reads");
-        colour(legend, "var(--fault-fill)", "fault");
-        colour(legend, "var(--settle-fill)", "healed, not yet whole");
-        return markup("timeline", picture)
-                .markup("readout", "\n<p id=\"readout\">Point at the picture to read it.</p>\n")
-                .markup("script", "<script>\n" + resource("report.js") + "</script>\n")
-                .markup("legend", legend.toString() + marks)
-                .markup("faults", faults(faults));
-    }
-
     /** The rows of a table of faults. */
     private static String faults(List<FaultWindow> faults) {
         Markup rows = new Markup();
@@ -94,72 +173,11 @@ final class Page {
                     i + 1,
                     fault.text(),
                     fault.kind().id(),
-                    EvidenceText.at(fault.fromNanos()),
-                    EvidenceText.at(fault.healedNanos()),
-                    EvidenceText.at(fault.settledNanos()));
+                    Words.at(fault.fromNanos()),
+                    Words.at(fault.healedNanos()),
+                    Words.at(fault.settledNanos()));
         }
         return rows.toString();
-    }
-
-    /** Adds a tile of named figures under a title. The first figure is highlighted. */
-    static void tile(Markup tiles, String title, List<String> names, List<String> figures) {
-        tiles.add("<div class=\"tile\"><h3>%s</h3><dl>", title);
-        for (int i = 0; i < names.size(); i++) {
-            String main = i == 0 ? " class=\"main\"" : "";
-            tiles.add("<dt" + main + ">%s</dt><dd" + main + ">%s</dd>", names.get(i), figures.get(i));
-        }
-        tiles.add("</dl></div>");
-    }
-
-    /**
-     * The rows of a table of verdicts.
-     *
-     * @param names of the columns
-     * @param meaning explains a row by its title; empty if the title is enough
-     */
-    static String table(List<String> names, List<VerdictTable.Row> rows, UnaryOperator<String> meaning) {
-        Markup table = new Markup();
-        table.add("<tr><th></th>");
-        names.forEach(name -> table.add("<th>%s</th>", name));
-        table.add("</tr>");
-        for (VerdictTable.Row row : rows) {
-            table.add(
-                    row.title().startsWith(" ") ? "<tr><td class=\"indent\">%s" : "<tr><td>%s",
-                    row.title().strip());
-            String more = meaning.apply(row.title());
-            if (!more.isEmpty()) {
-                table.add("<small>%s</small>", more);
-            }
-            table.add("</td>");
-            cells(table, row);
-            table.add("</tr>");
-        }
-        return table.toString();
-    }
-
-    private static void cells(Markup rows, VerdictTable.Row row) {
-        for (int i = 0; i < row.cells().size(); i++) {
-            String cell = row.cells().get(i);
-            if (row.title().equals("verdict")) {
-                rows.add("<td><span class=\"chip %s\">%s</span></td>", cell, cell);
-            } else {
-                rows.add(
-                        "<td class=\"%s\">%s</td>",
-                        row.bad().get(i)
-                                ? "bad"
-                                : cell.equals("0") || cell.equals("-") || cell.equals(VerdictTable.NOT_JUDGED)
-                                        ? "zero"
-                                        : "",
-                        cell);
-            }
-        }
-    }
-
-    /** A column of settings. */
-    static void list(Markup text, String title, List<String> lines) {
-        text.add("<div><h3>%s</h3><ul>", title);
-        lines.forEach(line -> text.add("<li><code>%s</code></li>", line));
-        text.add("</ul></div>");
     }
 
     /** Reads a resource from the jar. */

@@ -123,7 +123,7 @@ final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable {
         } catch (ExecutionException e) {
             throw e.getCause() instanceof IllegalStateException why ? why : new IllegalStateException(e);
         } catch (TimeoutException e) {
-            throw new IllegalStateException("A pod did not reply within " + DrillSettings.text(LONGEST_ORDER), e);
+            throw new IllegalStateException("A pod did not reply within " + Words.duration(LONGEST_ORDER), e);
         }
     }
 

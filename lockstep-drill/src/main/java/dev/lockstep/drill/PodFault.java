@@ -5,11 +5,4 @@ package dev.lockstep.drill;
  *
  * @param pod its number, from 1
  */
-public record PodFault(DatabaseFault kind, int pod, long fromNanos, long healedNanos) {
-
-    /** One sentence with its times. */
-    String text() {
-        return "pod " + pod + " " + kind.what() + " from " + EvidenceText.at(fromNanos) + " to "
-                + EvidenceText.at(healedNanos);
-    }
-}
+public record PodFault(DatabaseFault kind, int pod, long fromNanos, long healedNanos) {}

@@ -18,4 +18,19 @@ record RecordedCall(Actor actor, Op op, int key, long value, long invoked, long 
     boolean ok() {
         return outcome.ok();
     }
+
+    /** Describes this read: its thread or session, value, route and time. */
+    String describe(Key key) {
+        String how = switch (op) {
+            case READ_PRIMARY -> " from the primary";
+            case READ_REPLICA -> " by replica()";
+            case READ_SESSION -> " by session()";
+            case READ_BOUNDED -> " bounded to " + actor.boundNanos() / 1_000_000 + " ms";
+            case READ_NEAR -> " from the near cache";
+            case READ_NEAR_BOUNDED -> " from the near cache bounded to " + actor.boundNanos() / 1_000_000 + " ms";
+            default -> "";
+        };
+        String what = value == 0 ? "nothing" : String.valueOf(value);
+        return actor.label() + " read " + what + how + " in " + key.name() + " at " + Words.at(returned);
+    }
 }

@@ -129,9 +129,9 @@ final class SessionChecker implements Checker {
             violations.add(new Violation(
                     rolledBack ? Anomaly.ROLLBACK_NOT_REPORTED : anomaly,
                     read.returned(),
-                    EvidenceText.of(read, history.key(read)) + ", although "
+                    read.describe(history.key(read)) + ", although "
                             + floor.actor().label() + " " + how + " "
-                            + floor.value() + " at " + EvidenceText.at(floor.returned())
+                            + floor.value() + " at " + Words.at(floor.returned())
                             + (rolledBack ? "; a failover undid it and nobody said so" : "")));
         }
 

@@ -28,7 +28,7 @@ final class StalenessChecker implements Checker {
                 violations.add(new Violation(
                         anomaly,
                         read.returned(),
-                        EvidenceText.of(read, history.key(read)) + ", although " + due.value() + " was confirmed "
+                        read.describe(history.key(read)) + ", although " + due.value() + " was confirmed "
                                 + (read.invoked() - due.returned()) / 1_000_000 + " ms before the read began"));
             }
         }

@@ -66,7 +66,7 @@ final class SwitchoverChecker implements Checker {
         return new Violation(
                 Anomaly.LOST_IN_SWITCHOVER,
                 append.returned(),
-                "Element " + append.value() + " was acknowledged at " + EvidenceText.at(append.returned())
+                "Element " + append.value() + " was acknowledged at " + Words.at(append.returned())
                         + ", in the switchover to " + switchover.target() + ", and is not in " + key.name());
     }
 

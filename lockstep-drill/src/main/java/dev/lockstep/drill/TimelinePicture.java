@@ -120,8 +120,8 @@ final class TimelinePicture {
                     lane.name() + " " + word(span.state()),
                     span.fromNanos() / 1e6,
                     span.toNanos() / 1e6,
-                    lane.name() + ": " + word(span.state()) + ", " + EvidenceText.at(span.fromNanos()) + " to "
-                            + EvidenceText.at(span.toNanos()));
+                    lane.name() + ": " + word(span.state()) + ", " + Words.at(span.fromNanos()) + " to "
+                            + Words.at(span.toNanos()));
             if (span.state() == NodeLane.State.CATCHING_UP
                     || span.state() == NodeLane.State.OUSTED
                     || span.state() == NodeLane.State.SILENT) {
@@ -194,7 +194,7 @@ final class TimelinePicture {
                 "<text x=\"%.0f\" y=\"%.1f\" text-anchor=\"end\" font-size=\"11\">%s</text>",
                 TimeAxis.LEFT - 12,
                 bottom - scale * peak + 4 + 22 + below,
-                VerdictTable.number(peak * 1_000L / bucketMillis()) + "/s");
+                Words.number(peak * 1_000L / bucketMillis()) + "/s");
         area(calls.writes(), calls.reads(), bottom, scale, "var(--read)");
         area(calls.writes(), List.of(), bottom, scale, "var(--write)");
         svg.add(
@@ -245,13 +245,7 @@ final class TimelinePicture {
         for (int i = 0; i < failures.size(); i++) {
             double x = axis.x(i * bucket);
             double depth = below(x, width, bottom + 1, failures.get(i), "var(--bad)", "calls failed");
-            below(
-                    x,
-                    width,
-                    bottom + 1 + depth,
-                    calls.unconfirmed().get(i),
-                    "var(--catching)",
-                    VerdictTable.UNCONFIRMED);
+            below(x, width, bottom + 1 + depth, calls.unconfirmed().get(i), "var(--catching)", Words.UNCONFIRMED);
             int broken = calls.violations().get(i);
             if (broken > 0) {
                 double middle = axis.x(i * bucket + bucket / 2);

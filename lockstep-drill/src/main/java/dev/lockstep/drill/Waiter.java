@@ -31,7 +31,7 @@ record Waiter(LongSupplier clock) {
     /** @throws IllegalStateException if the condition does not become true in time; the message includes {@code what} */
     void await(BooleanSupplier condition, Duration bound, String what) throws InterruptedException {
         if (!holdsWithin(condition, bound)) {
-            throw new IllegalStateException("Not within " + DrillSettings.text(bound) + ": " + what);
+            throw new IllegalStateException("Not within " + Words.duration(bound) + ": " + what);
         }
     }
 

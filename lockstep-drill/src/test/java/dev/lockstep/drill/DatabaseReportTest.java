@@ -107,8 +107,8 @@ class DatabaseReportTest {
                 .allSatisfy(text -> assertThat(text)
                         .contains(
                                 "pod 2 stopped from 1.000 s to 3.000 s",
-                                DatabaseResult.BACK,
-                                DatabaseResult.EXCUSED.strip()));
+                                "writers back later than without a cache",
+                                "old, and excused"));
     }
 
     @Test

@@ -103,7 +103,7 @@ class DrillIT {
         assertThat(result.failovers()).isPositive();
         assertThat(lockstep.notJudged()).containsKey(Promise.LOSSES_REPORTED).doesNotContainKey(Promise.NO_LATE_WRITE);
         assertThat(lockstep.figures().lost()).isPositive();
-        assertThat(VerdictTable.count(result.clients().get(1), Anomaly.LOSS_NOT_REPORTED))
+        assertThat(ClientTable.count(result.clients().get(1), Anomaly.LOSS_NOT_REPORTED))
                 .isPositive();
     }
 }

@@ -39,7 +39,7 @@ class DrillPictureTest {
     @Test
     void namesTheFaultsAndWhatEachClientMet() throws Exception {
         ClientResult control = result.clients().get(1);
-        int stale = VerdictTable.count(control, Anomaly.OWN_WRITE_NOT_READ);
+        int stale = ClientTable.count(control, Anomaly.OWN_WRITE_NOT_READ);
 
         assertThat(stale).isPositive();
         assertThat(texts(result, "text"))
@@ -47,7 +47,7 @@ class DrillPictureTest {
                 .containsSubsequence("Lockstep", "0 stale reads", "1.6 s without a write", "0 calls failed")
                 .containsSubsequence(
                         "Plain Lettuce",
-                        VerdictTable.number(stale) + " stale reads",
+                        Words.number(stale) + " stale reads",
                         "6.8 s without a write",
                         "13 calls failed");
     }

@@ -58,7 +58,7 @@ class NegativeControlIT {
     }
 
     private static int count(ClientResult client, Anomaly anomaly) {
-        return VerdictTable.count(client, anomaly);
+        return ClientTable.count(client, anomaly);
     }
 
     @Tag("full")

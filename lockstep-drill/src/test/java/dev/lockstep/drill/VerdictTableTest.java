@@ -33,8 +33,8 @@ class VerdictTableTest {
     @Test
     void countsApartWhatWasToldAsAskedFor() {
         assertThat(VerdictTable.rows(result))
-                .filteredOn(row -> row.title().equals(VerdictTable.UNCONFIRMED)
-                        || row.title().equals("calls failed"))
+                .filteredOn(row ->
+                        row.title().equals(Words.UNCONFIRMED) || row.title().equals("calls failed"))
                 .extracting(VerdictTable.Row::cells)
                 .containsExactly(List.of("0", "13"), List.of("16", "-"));
     }
@@ -80,7 +80,7 @@ class VerdictTableTest {
         Figures figures =
                 new Figures(9, Map.of("rare", 1L, "frequent", 1_200L, "also rare", 1L), 0, 0, 0, 0, 0, 0, none, none);
 
-        assertThat(VerdictTable.failures(figures)).isEqualTo("frequent 1,200, also rare 1, rare 1");
+        assertThat(ClientTable.failures(figures)).isEqualTo("frequent 1,200, also rare 1, rare 1");
     }
 
     @Test
@@ -88,9 +88,9 @@ class VerdictTableTest {
         Figures.Times none = new Figures.Times(0, 0, 0, 0);
         Map<String, Long> failures = Map.of("timed out", 1L, LockstepSubject.NOT_DURABLE, 400L);
 
-        assertThat(VerdictTable.failures(new Figures(900, failures, 1, 0, 0, 0, 0, 0, none, none, 400)))
+        assertThat(ClientTable.failures(new Figures(900, failures, 1, 0, 0, 0, 0, 0, none, none, 400)))
                 .isEqualTo("timed out 1");
-        assertThat(VerdictTable.failures(new Figures(900, failures, 1, 0, 0, 0, 0, 0, none, none, 399)))
+        assertThat(ClientTable.failures(new Figures(900, failures, 1, 0, 0, 0, 0, 0, none, none, 399)))
                 .as("one was taken back by a failover")
                 .isEqualTo(LockstepSubject.NOT_DURABLE + " 1, timed out 1");
     }

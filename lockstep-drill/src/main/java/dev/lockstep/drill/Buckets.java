@@ -1,0 +1,51 @@
+package dev.lockstep.drill;
+
+import java.util.Arrays;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+
+/** Counts the calls of one client or cache by the quarter of a second in which they ended. */
+final class Buckets {
+
+    /** What is counted, as in {@link Throughput}. */
+    enum Series {
+        READS,
+        WRITES,
+        FAILED,
+        VIOLATIONS,
+        UNCONFIRMED
+    }
+
+    private static final long NANOS = 250_000_000;
+
+    private final Map<Series, int[]> counts = new EnumMap<>(Series.class);
+    private final int size;
+
+    Buckets(long lengthNanos) {
+        size = (int) (lengthNanos / NANOS) + 1;
+    }
+
+    /** A moment before or after the drill counts for the first or the last bucket. */
+    void count(Series series, long atNanos) {
+        buckets(series)[(int) Math.max(0, Math.min(size - 1, atNanos / NANOS))]++;
+    }
+
+    Throughput throughput() {
+        return new Throughput(
+                NANOS,
+                of(Series.READS),
+                of(Series.WRITES),
+                of(Series.FAILED),
+                of(Series.VIOLATIONS),
+                of(Series.UNCONFIRMED));
+    }
+
+    private List<Integer> of(Series series) {
+        return Arrays.stream(buckets(series)).boxed().toList();
+    }
+
+    private int[] buckets(Series series) {
+        return counts.computeIfAbsent(series, unused -> new int[size]);
+    }
+}
