@@ -3,6 +3,7 @@ package dev.lockstep.drill;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.lockstep.drill.FaultTable.Trait;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalRedisException;
@@ -77,7 +78,7 @@ class WatchedFaultsIT {
         String bin = System.getProperty("lockstep.server-bin", "");
         for (FaultKind kind : FaultKind.values()) {
             String name = topology.id() + " " + kind.id();
-            if (kind.fits(topology)
+            if (FaultTable.of(kind).fits(topology)
                     && kind != FaultKind.PAUSE_APP
                     && name.matches(System.getProperty("lockstep.faults", ".*"))) {
                 try (DrilledServers servers = DrilledServers.start(
@@ -142,7 +143,8 @@ class WatchedFaultsIT {
             if (gone && (!hears(watch, "(?s).*data-lost.*") || watch.isGreen())) {
                 problems.add("lost keys were not told");
             }
-            if (!kind.takesPrimary() && watch.bodies.stream().anyMatch(line -> line.contains("data-lost"))) {
+            if (!FaultTable.of(kind).has(Trait.TAKES_PRIMARY)
+                    && watch.bodies.stream().anyMatch(line -> line.contains("data-lost"))) {
                 problems.add("a false alarm of lost data");
             }
             System.out.printf(

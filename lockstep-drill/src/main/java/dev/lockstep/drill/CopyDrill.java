@@ -1,6 +1,7 @@
 package dev.lockstep.drill;
 
 import dev.lockstep.drill.CopyContents.Held;
+import dev.lockstep.drill.CopyFaultTable.Trait;
 import dev.lockstep.drill.CopyPlan.Moment;
 import dev.lockstep.drill.CopyPlan.Strike;
 import dev.lockstep.sync.SyncProgress;
@@ -204,8 +205,7 @@ public final class CopyDrill {
             }
             waiter.holdsWithin(() -> !source.writer().isBehind(), MAKES_UP_WITHIN);
             source.writer().stop();
-            if (plan.refusal() == null
-                    && (plan.has(CopyFault.MOVE_TARGET_SLOTS) || plan.has(CopyFault.MOVE_SOURCE_SLOTS))) {
+            if (plan.refusal() == null && plan.has(Trait.MOVES_SLOTS)) {
                 source.writer().renew(settings.keys());
             }
             return judged(problems);
@@ -237,7 +237,7 @@ public final class CopyDrill {
                 return;
             }
             judgement.add(refusal.judge(copier.ways()));
-            judgement.add(striker.databaseFinding());
+            judgement.add(striker.keywise().finding());
             judgement.ask(witnesses);
             long rate;
             synchronized (this) {

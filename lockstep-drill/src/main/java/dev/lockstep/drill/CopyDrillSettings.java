@@ -32,10 +32,10 @@ public record CopyDrillSettings(
         @Nullable Path serverBin,
         @Nullable Changes changes) {
 
-    static final Duration USUAL_DURATION = Duration.ofSeconds(40);
-    static final int USUAL_RATE = 500;
-    static final int KEYWISE_RATE = 2_000;
-    static final int USUAL_KEYS = 20_000;
+    private static final Duration USUAL_DURATION = Duration.ofSeconds(40);
+    private static final int USUAL_RATE = 500;
+    private static final int KEYWISE_RATE = 2_000;
+    private static final int USUAL_KEYS = 20_000;
 
     /**
      * A kind of deployment that is copied from or to.
@@ -136,7 +136,7 @@ public record CopyDrillSettings(
                 .filter(from -> source == null || source == from)
                 .anyMatch(from -> Arrays.stream(Kind.values())
                         .filter(to -> target == null || target == to)
-                        .anyMatch(to -> fault.fits(from, to)));
+                        .anyMatch(to -> CopyFaultFit.fits(fault, from, to)));
     }
 
     private static String text(@Nullable Kind kind) {

@@ -9,6 +9,7 @@ import java.util.Set;
  * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  */
 public enum CopyFault {
+    // Each constant has a row in CopyFaultTable. Plans depend on the order of these, so add a new one at the end.
     KILL_COPIER("the copier killed with SIGKILL, another one started"),
     CUT_COPIER("all connections of the copier to one side cut"),
     KILL_SOURCE("a primary of the source killed, back after the failover"),
@@ -46,43 +47,25 @@ public enum CopyFault {
         return what;
     }
 
-    /** Whether this fault may make such a source lose writes that it had acknowledged. */
-    boolean mayRewrite(CopyDrillSettings.Kind source) {
-        return switch (this) {
-            case KILL_SOURCE, LOSE_SOURCE, FREEZE_SOURCE -> source != CopyDrillSettings.Kind.STANDALONE;
-            case REWIND_SOURCE, EMPTY_SOURCE, FLUSH_SOURCE -> true;
-            default -> false;
-        };
-    }
-
-    /** Whether the writer pauses during the fault. If the copier is also killed, that happens after the change, not during it. */
-    boolean stopsWrites() {
-        return this == EMPTY_SOURCE || this == EXCHANGE_SOURCE;
-    }
-
-    /** Whether the fault makes sense only once the copy is live. */
-    boolean needsLiveCopy() {
-        return this == MOVE_TARGET_SLOTS || this == MOVE_SOURCE_SLOTS || this == EMPTY_SOURCE;
-    }
-
-    /** Whether the fault applies to a copy between these kinds of deployments. */
-    boolean fits(CopyDrillSettings.Kind from, CopyDrillSettings.Kind to) {
-        return switch (this) {
-            case LOSE_SOURCE -> from != CopyDrillSettings.Kind.STANDALONE;
-            case MOVE_TARGET_SLOTS -> to == CopyDrillSettings.Kind.CLUSTER;
-            case MOVE_SOURCE_SLOTS -> from == CopyDrillSettings.Kind.CLUSTER;
-            default -> true;
-        };
-    }
-
     /** The faults that a drill can draw from. A drill without PSYNC has a fixed set instead. */
     static Set<CopyFault> all() {
-        return EnumSet.range(KILL_COPIER, EXCHANGE_SOURCE);
+        return EnumSet.complementOf(EnumSet.of(BREAK_FEED, FLUSH_SOURCE, SWAP_SOURCE));
     }
 
-    /** The default faults. The others were added later, and including them would change the schedule of every seed. */
+    /** The default faults. Never add to them: that would change the schedule of every seed. */
     static Set<CopyFault> usual() {
-        return EnumSet.range(KILL_COPIER, REWIND_SOURCE);
+        return EnumSet.of(
+                KILL_COPIER,
+                CUT_COPIER,
+                KILL_SOURCE,
+                LOSE_SOURCE,
+                FREEZE_SOURCE,
+                KILL_TARGET,
+                LOSE_TARGET,
+                FREEZE_TARGET,
+                MOVE_TARGET_SLOTS,
+                MOVE_SOURCE_SLOTS,
+                REWIND_SOURCE);
     }
 
     /**

@@ -1,6 +1,7 @@
 package dev.lockstep.drill;
 
 import dev.lockstep.drill.CopyDrillSettings.Kind;
+import dev.lockstep.drill.CopyFaultTable.Trait;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -39,13 +40,12 @@ record CopyPlan(
      * @param killsToo whether the copier is killed in the middle of it
      */
     record Strike(
-            CopyFault fault,
-            Moment moment,
-            double part,
-            Duration delay,
-            Duration lasting,
-            int pick,
-            boolean killsToo) {}
+            CopyFault fault, Moment moment, double part, Duration delay, Duration lasting, int pick, boolean killsToo) {
+
+        boolean has(Trait trait) {
+            return CopyFaultTable.of(fault).has(trait);
+        }
+    }
 
     private static final int MILLIS_PER_STRIKE = 10_000;
     private static final int BROKEN_FEEDS = 10;
@@ -78,7 +78,7 @@ record CopyPlan(
             CopyFault fault = deck.remove(random.nextInt(deck.size()));
             boolean early = fault == CopyFault.KILL_COPIER
                     ? kills++ % 2 == 0
-                    : !fault.needsLiveCopy() && random.nextInt(4) == 0;
+                    : !CopyFaultTable.of(fault).has(Trait.NEEDS_LIVE_COPY) && random.nextInt(4) == 0;
             strikes.add(strike(
                     fault,
                     early ? Moment.FULL_COPY : Moment.LIVE,
@@ -143,46 +143,34 @@ record CopyPlan(
 
     private static List<CopyFault> fitting(CopyDrillSettings settings, Kind source, Kind target) {
         return settings.faults().stream()
-                .filter(fault -> fault.fits(source, target))
+                .filter(fault -> CopyFaultFit.fits(fault, source, target))
                 .sorted()
                 .toList();
     }
 
     private static Strike strike(CopyFault fault, Moment moment, boolean mayKill, SplittableRandom random) {
-        long lasting = switch (fault) {
-            case KILL_COPIER -> random.nextInt(800);
-            case CUT_COPIER, LOSE_TARGET, REWIND_SOURCE, MOVE_TARGET_SLOTS, MOVE_SOURCE_SLOTS -> 0;
-            case EXCHANGE_SOURCE, BREAK_FEED, FLUSH_SOURCE, SWAP_SOURCE -> 0;
-            case EMPTY_SOURCE -> 1_000L + random.nextInt(4_000);
-            case LOSE_SOURCE -> 200L + random.nextInt(800);
-            case KILL_SOURCE, KILL_TARGET -> 500L + random.nextInt(2_500);
-            case FREEZE_SOURCE, FREEZE_TARGET -> 500L + random.nextInt(3_500);
-        };
+        Duration lasting = CopyFaultTable.of(fault).lasting().draw(random);
         return new Strike(
                 fault,
                 moment,
                 0.05 + 0.85 * random.nextDouble(),
                 Duration.ofMillis(200L + random.nextInt(2_000)),
-                Duration.ofMillis(lasting),
+                lasting,
                 random.nextInt(1_000),
                 fault != CopyFault.KILL_COPIER && mayKill && random.nextInt(3) == 0);
-    }
-
-    /** Whether links between servers have to be cut. */
-    boolean needsLinks() {
-        return has(CopyFault.LOSE_SOURCE);
     }
 
     /** The kind of the next source: any kind to which all remaining faults apply. */
     Kind sourceAfter(Strike exchange) {
         List<Strike> later = strikes.subList(strikes.indexOf(exchange) + 1, strikes.size());
         List<Kind> possible = KINDS.stream()
-                .filter(kind -> later.stream().allMatch(strike -> strike.fault().fits(kind, target)))
+                .filter(kind -> later.stream().allMatch(strike -> CopyFaultFit.fits(strike.fault(), kind, target)))
                 .toList();
         return possible.get(exchange.pick() % possible.size());
     }
 
-    boolean has(CopyFault fault) {
-        return strikes.stream().anyMatch(strike -> strike.fault() == fault);
+    /** Whether any of the faults has this trait. */
+    boolean has(Trait trait) {
+        return strikes.stream().anyMatch(strike -> strike.has(trait));
     }
 }

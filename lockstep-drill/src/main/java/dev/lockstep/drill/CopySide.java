@@ -114,6 +114,12 @@ final class CopySide implements AutoCloseable {
         return replication(server, "role").equals("master");
     }
 
+    /** The primary that a fault with this random number strikes. */
+    LocalServer primary(int pick) {
+        List<LocalServer> primaries = deployment.primaries();
+        return primaries.get(pick % primaries.size());
+    }
+
     /** The data nodes that follow this one. */
     List<LocalServer> replicas(LocalServer primary) {
         return deployment.replicas(primary);

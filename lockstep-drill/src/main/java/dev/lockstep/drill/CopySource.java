@@ -1,6 +1,7 @@
 package dev.lockstep.drill;
 
 import dev.lockstep.drill.CopyDrillSettings.Kind;
+import dev.lockstep.drill.CopyFaultTable.Trait;
 import dev.lockstep.drill.CopyPlan.Strike;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -36,7 +37,8 @@ final class CopySource implements AutoCloseable {
     }
 
     private SideAndWriter begin(Kind kind) {
-        CopySide side = CopySide.start("source", kind, plan.needsLinks(), settings.serverBin(), plan.refusal());
+        CopySide side =
+                CopySide.start("source", kind, plan.has(Trait.CUTS_LINKS), settings.serverBin(), plan.refusal());
         try {
             CopyWorkload workload = new CopyWorkload(side.shards() > 1, settings.seed(), ledgers.size(), witnesses);
             CopyWriter writer = new CopyWriter(side.uri(), workload, settings.rate(), waiter);
@@ -80,8 +82,9 @@ final class CopySource implements AutoCloseable {
     }
 
     /** Call this before each fault. */
-    void expect(CopyFault fault) {
-        rewritten |= fault.mayRewrite(side().kind());
+    void expect(Strike strike) {
+        rewritten |=
+                strike.has(Trait.LOSES_WRITES) || (strike.has(Trait.MAY_FAIL_OVER) && side().kind() != Kind.STANDALONE);
     }
 
     /** Whether the source may have lost writes that it had acknowledged. */

@@ -1,6 +1,7 @@
 package dev.lockstep.drill;
 
 import dev.lockstep.drill.CopyDrillSettings.Kind;
+import dev.lockstep.drill.CopyFaultTable.Trait;
 import dev.lockstep.drill.CopyPlan.Strike;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
@@ -48,9 +49,16 @@ final class CopyStriker {
         this.keywise = new KeywiseFaults(source, target, waiter);
     }
 
-    /** Whether the target has followed each flush and swap. */
-    CopyResult.Judged databaseFinding() {
-        return keywise.finding();
+    CopySide source() {
+        return source.side();
+    }
+
+    CopySide target() {
+        return target;
+    }
+
+    KeywiseFaults keywise() {
+        return keywise;
     }
 
     /** Every copier that was killed until now. */
@@ -76,12 +84,12 @@ final class CopyStriker {
                     }
                 },
                 "drill-killer");
-        boolean killsMeanwhile = strike.killsToo() && !strike.fault().stopsWrites();
+        boolean killsMeanwhile = strike.killsToo() && !strike.has(Trait.STOPS_WRITES);
         if (killsMeanwhile) {
             killing.start();
         }
-        source.expect(strike.fault());
-        String victim = apply(strike);
+        source.expect(strike);
+        String victim = CopyFaultTable.of(strike.fault()).action().strike(this, strike);
         if (killsMeanwhile) {
             killing.join();
         }
@@ -103,31 +111,9 @@ final class CopyStriker {
                 waiter.clock().getAsLong());
     }
 
-    private String apply(Strike strike) throws InterruptedException {
-        return switch (strike.fault()) {
-            case KILL_COPIER -> {
-                replaceCopier((int) strike.lasting().toMillis());
-                yield "the copier";
-            }
-            case CUT_COPIER -> cut(strike.pick());
-            case KILL_SOURCE -> kill(source.side(), strike);
-            case KILL_TARGET -> kill(target, strike);
-            case LOSE_SOURCE -> lose(strike);
-            case LOSE_TARGET -> rewind(target, strike.pick());
-            case REWIND_SOURCE -> {
-                copier.loss(Copier.Loss.ACCEPTED); // a small shard may lose more than half of its keys
-                yield rewind(source.side(), strike.pick());
-            }
-            case EMPTY_SOURCE -> empty(strike);
-            case EXCHANGE_SOURCE -> exchange(strike);
-            case FREEZE_SOURCE -> freeze(source.side(), strike);
-            case FREEZE_TARGET -> freeze(target, strike);
-            case MOVE_TARGET_SLOTS -> move(target, strike.pick());
-            case MOVE_SOURCE_SLOTS -> move(source.side(), strike.pick());
-            case BREAK_FEED -> keywise.breakFeed(primary(source.side(), strike.pick()), strike.pick() % 2 == 0);
-            case FLUSH_SOURCE -> keywise.flush(primary(source.side(), strike.pick()));
-            case SWAP_SOURCE -> keywise.swap(primary(source.side(), strike.pick()));
-        };
+    String restartCopier(Strike strike) throws InterruptedException {
+        replaceCopier((int) strike.lasting().toMillis());
+        return "the copier";
     }
 
     private void replaceCopier(int pauseMillis) throws InterruptedException {
@@ -146,21 +132,17 @@ final class CopyStriker {
     }
 
     /** Kills the source's replication connections, including those of its replicas, or all client connections of the target. */
-    private String cut(int pick) {
-        CopySide side = pick % 2 == 0 ? source.side() : target;
+    String cut(Strike strike) {
+        boolean ofSource = strike.pick() % 2 == 0;
+        CopySide side = ofSource ? source.side() : target;
         for (LocalServer node : side.deployment().dataNodes()) {
-            node.command("CLIENT", "KILL", "TYPE", pick % 2 == 0 ? "replica" : "normal", "SKIPME", "yes");
+            node.command("CLIENT", "KILL", "TYPE", ofSource ? "replica" : "normal", "SKIPME", "yes");
         }
-        return "connections to every node of the " + (pick % 2 == 0 ? "source" : "target");
+        return "connections to every node of the " + (ofSource ? "source" : "target");
     }
 
-    private static LocalServer primary(CopySide side, int pick) {
-        List<LocalServer> primaries = side.deployment().primaries();
-        return primaries.get(pick % primaries.size());
-    }
-
-    private String kill(CopySide side, Strike strike) throws InterruptedException {
-        LocalServer primary = primary(side, strike.pick());
+    String kill(CopySide side, Strike strike) throws InterruptedException {
+        LocalServer primary = side.primary(strike.pick());
         primary.kill();
         if (side.kind() != Kind.STANDALONE) {
             waiter.await(
@@ -175,9 +157,9 @@ final class CopyStriker {
      * Cuts one replica off for a while, then kills the primary, so that this replica must take over. Another replica, which may be
      * feeding the copy, has the writes that the new primary lacks.
      */
-    private String lose(Strike strike) throws InterruptedException {
+    String lose(Strike strike) throws InterruptedException {
         CopySide side = source.side();
-        LocalServer primary = primary(side, strike.pick());
+        LocalServer primary = side.primary(strike.pick());
         List<LocalServer> replicas = side.replicas(primary);
         LocalServer next = replicas.stream()
                 .filter(replica ->
@@ -205,20 +187,25 @@ final class CopyStriker {
     }
 
     /** Restarts a primary without its latest writes. It is back before a failover, unless the machine is busy. */
-    private String rewind(CopySide side, int pick) {
-        LocalServer primary = primary(side, pick);
+    String rewind(CopySide side, int pick) {
+        LocalServer primary = side.primary(pick);
         long bytes = (pick + 1) * LOST_BYTES;
         primary.restartWithout(bytes);
         return side.label(primary) + ", which lost " + bytes / 1_000 + " kB of its AOF";
     }
 
-    private String empty(Strike strike) throws InterruptedException {
-        LocalServer primary = primary(source.side(), strike.pick());
+    String rewindSource(Strike strike) {
+        copier.loss(Copier.Loss.ACCEPTED); // a small shard may lose more than half of its keys
+        return rewind(source.side(), strike.pick());
+    }
+
+    String empty(Strike strike) throws InterruptedException {
+        LocalServer primary = source.side().primary(strike.pick());
         emptySource.strike(primary, strike, () -> replaceCopier(strike.pick()));
         return source.side().label(primary) + ", which had no data for " + Words.duration(strike.lasting());
     }
 
-    private String exchange(Strike strike) throws InterruptedException {
+    String exchange(Strike strike) throws InterruptedException {
         killCopier();
         source.exchange(strike);
         copier.start();
@@ -229,7 +216,7 @@ final class CopyStriker {
         return "the source, now " + source.side().kind().id();
     }
 
-    private String freeze(CopySide side, Strike strike) throws InterruptedException {
+    String freeze(CopySide side, Strike strike) throws InterruptedException {
         List<LocalServer> nodes = side.deployment().dataNodes();
         LocalServer node = nodes.get(strike.pick() % nodes.size());
         node.pause();
@@ -257,7 +244,7 @@ final class CopyStriker {
                 .toList();
     }
 
-    private String move(CopySide side, int pick) throws InterruptedException {
+    String move(CopySide side, int pick) throws InterruptedException {
         List<LocalServer> primaries = side.deployment().primaries();
         LocalServer from = primaries.get(pick % primaries.size());
         LocalServer to = primaries.get((pick + 1 + pick % (primaries.size() - 1)) % primaries.size());

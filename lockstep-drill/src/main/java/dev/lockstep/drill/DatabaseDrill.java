@@ -77,11 +77,11 @@ public final class DatabaseDrill {
     }
 
     /** The pods and the faults of one run. */
-    private final class Execution implements PodStriker.Cause, AutoCloseable {
+    private final class Execution implements AutoCloseable {
         private final DrilledServers servers;
         private final DrillDatabase database;
         private final Pods pods = new Pods(subjects, settings.database().olderRelease() != null);
-        private final Schedule schedule = settings.delayedSchedule();
+        private final Schedule schedule;
         private final DatabaseStriker striker;
         private final PodStriker podStriker;
         /** By the number of the cache. */
@@ -93,33 +93,12 @@ public final class DatabaseDrill {
         Execution(DrilledServers servers, DrillDatabase database) {
             this.servers = servers;
             this.database = database;
-            striker = new DatabaseStriker(
-                    settings,
-                    fault -> {
-                        database.suffer(fault, settings.seed(), servers::now);
-                        pods.hurry();
-                    },
-                    servers::now,
-                    listener);
-            podStriker = new PodStriker(settings, this, servers::now, listener);
-        }
-
-        @Override
-        public void rushBeside(int pod, boolean now) {
-            pods.rushBeside(pod, now);
-        }
-
-        @Override
-        public Runnable begin(DatabaseFault kind, int pod) {
-            return switch (kind) {
-                case STOP_POD -> pods.get(pod).stop();
-                case CUT_POD_REDIS -> new RedisCut(servers.deployment(), pods.get(pod))::heal;
-                case CUT_POD_DATABASE -> {
-                    database.route(pod).cut();
-                    yield database.route(pod)::heal;
-                }
-                default -> throw new IllegalArgumentException(kind.id() + " is a fault of the database");
-            };
+            DatabasePlan plan = DatabasePlan.of(settings);
+            DatabaseFaultTable.Context context =
+                    new DatabaseFaultTable.Context(servers.deployment(), database, pods, settings.seed(), servers::now);
+            schedule = plan.ofRedis();
+            striker = new DatabaseStriker(plan, context, listener);
+            podStriker = new PodStriker(plan, context, listener);
         }
 
         DatabaseResult play() throws InterruptedException {

@@ -1,6 +1,7 @@
 package dev.lockstep.drill;
 
 import dev.lockstep.drill.DrillSettings.Topology;
+import dev.lockstep.drill.FaultTable.Trait;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.EnumSet;
@@ -26,7 +27,28 @@ public record DatabaseDrillSettings(
         @Nullable Path serverBin,
         DatabaseSetup database) {
 
-    static final Duration USUAL_DURATION = Duration.ofSeconds(30);
+    private static final Duration USUAL_DURATION = Duration.ofSeconds(30);
+
+    /**
+     * These strike a primary or move slots, since a cache does not read from replicas. Never add to them: that would change the schedule
+     * of every seed.
+     */
+    private static final Set<FaultKind> USUAL_FAULTS = Set.of(
+            FaultKind.KILL_PRIMARY,
+            FaultKind.FREEZE_PRIMARY,
+            FaultKind.PAUSE_PRIMARY,
+            FaultKind.RESTART_PRIMARY,
+            FaultKind.EMPTY_PRIMARY,
+            FaultKind.CUT_APP_PRIMARY,
+            FaultKind.SLOW_APP_PRIMARY,
+            FaultKind.ISOLATE_PRIMARY,
+            FaultKind.ISOLATE_PRIMARY_AND_REPLICA,
+            FaultKind.KILL_PRIMARY_AND_REPLICA,
+            FaultKind.SWITCHOVER,
+            FaultKind.PROMOTE_REPLICA,
+            FaultKind.MOVE_SLOTS,
+            FaultKind.SWALLOW_APP_PRIMARY,
+            FaultKind.LOSE_WRITES);
 
     public DatabaseDrillSettings {
         DrillSettings.require(topology != Topology.ENDPOINT, "the topology endpoint needs --workload client");
@@ -35,9 +57,10 @@ public record DatabaseDrillSettings(
                 duration.toSeconds() >= 10 && duration.toHours() <= 1,
                 "the duration of a drill of caches must be 10 s to 1 h; got " + Words.duration(duration));
         for (FaultKind fault : faults) {
-            DrillSettings.require(fault.fits(topology), fault.id() + " cannot be applied to a " + topology.id());
             DrillSettings.require(
-                    !fault.isAboutGuard() && fault != FaultKind.PAUSE_APP, fault.id() + " needs --workload client");
+                    FaultTable.of(fault).fits(topology), fault.id() + " cannot be applied to a " + topology.id());
+            DrillSettings.require(
+                    !FaultTable.of(fault).has(Trait.CLIENT_DRILL_ONLY), fault.id() + " needs --workload client");
         }
         faults = EnumSet.copyOf(faults);
     }
@@ -53,12 +76,9 @@ public record DatabaseDrillSettings(
         return new DatabaseDrillSettings(topology, seed, USUAL_DURATION, usual(topology), null);
     }
 
-    /** The faults that strike a primary or move slots. A cache does not read from replicas. */
     private static Set<FaultKind> usual(Topology topology) {
         Set<FaultKind> kinds = FaultKind.all(topology);
-        kinds.removeIf(kind -> !kind.takesPrimary()
-                && kind.target() != FaultKind.Target.PRIMARY
-                && kind.target() != FaultKind.Target.SLOTS);
+        kinds.retainAll(USUAL_FAULTS);
         return kinds;
     }
 
@@ -85,21 +105,6 @@ public record DatabaseDrillSettings(
     /** The same with another database. */
     public DatabaseDrillSettings withDatabase(DatabaseSetup other) {
         return new DatabaseDrillSettings(topology, seed, duration, faults, serverBin, other);
-    }
-
-    Schedule schedule() {
-        return Schedule.losingWrites(topology, seed, duration, faults);
-    }
-
-    /** The faults of Redis as they are carried out: after the first fault of a pod. */
-    Schedule delayedSchedule() {
-        Duration opening = PodStriker.opening(this);
-        Schedule drawn = schedule();
-        return new Schedule(
-                drawn.steps().stream()
-                        .map(step -> new Schedule.Step(step.at().plus(opening), step.fault()))
-                        .toList(),
-                drawn.length().plus(opening));
     }
 
     /** The command line that runs the same drill again. */

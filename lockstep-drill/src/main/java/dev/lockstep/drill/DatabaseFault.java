@@ -10,6 +10,8 @@ import java.util.Set;
  * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  */
 public enum DatabaseFault {
+    // Each constant has a row in DatabaseFaultTable. Plans depend on the order of these, so add a new one at the end.
+
     /** The application's connections are ended. */
     END_CONNECTIONS,
     /** The primary crashes and starts again. */
@@ -24,10 +26,6 @@ public enum DatabaseFault {
     CUT_POD_REDIS,
     /** No bytes pass between one pod and the database for some seconds. */
     CUT_POD_DATABASE;
-
-    boolean strikesAllPods() {
-        return this == END_CONNECTIONS || this == RESTART || this == SWITCHOVER;
-    }
 
     /** Its name on the command line, such as {@code end-connections}. */
     public String id() {
@@ -47,17 +45,5 @@ public enum DatabaseFault {
             }
         }
         return faults;
-    }
-
-    String what() {
-        return switch (this) {
-            case END_CONNECTIONS -> "database's connections ended";
-            case RESTART -> "database restarted";
-            case SWITCHOVER -> "database switched over";
-            case STALE_ADDRESS -> "led to the former primary of the database";
-            case STOP_POD -> "stopped";
-            case CUT_POD_REDIS -> "cut off from Redis";
-            case CUT_POD_DATABASE -> "cut off from the database";
-        };
     }
 }

@@ -250,9 +250,10 @@ public record DatabaseResult(
     }
 
     private static String line(DatabaseOutage outage) {
-        StringBuilder text = new StringBuilder(outage.kind().what() + " at " + Words.at(outage.fromNanos())
-                + (outage.isAlone() ? "" : ", beside another fault") + ": writers back without a cache "
-                + after(outage, outage.withoutCacheNanos()));
+        StringBuilder text =
+                new StringBuilder(DatabaseFaultTable.what(outage.kind()) + " at " + Words.at(outage.fromNanos())
+                        + (outage.isAlone() ? "" : ", beside another fault") + ": writers back without a cache "
+                        + after(outage, outage.withoutCacheNanos()));
         outage.backNanos().forEach((cache, back) -> text.append(", " + cache + " " + after(outage, back)));
         return text.toString();
     }
@@ -264,8 +265,8 @@ public record DatabaseResult(
     /** One sentence for each fault of a pod. */
     List<String> podFaultLines() {
         return podFaults.stream()
-                .map(fault -> "pod " + fault.pod() + " " + fault.kind().what() + " from " + Words.at(fault.fromNanos())
-                        + " to " + Words.at(fault.healedNanos()))
+                .map(fault -> "pod " + fault.pod() + " " + DatabaseFaultTable.what(fault.kind()) + " from "
+                        + Words.at(fault.fromNanos()) + " to " + Words.at(fault.healedNanos()))
                 .toList();
     }
 }

@@ -23,9 +23,21 @@ public record DatabaseSetup(
         @Nullable Path olderRelease,
         boolean controls) {
 
-    /** PostgreSQL with all faults. */
-    public static final DatabaseSetup USUAL =
-            new DatabaseSetup(Set.of(DatabaseFault.values()), null, null, null, null, true);
+    /** PostgreSQL with the default faults. These never change, so that every seed keeps its schedule. */
+    public static final DatabaseSetup USUAL = new DatabaseSetup(
+            Set.of(
+                    DatabaseFault.END_CONNECTIONS,
+                    DatabaseFault.RESTART,
+                    DatabaseFault.SWITCHOVER,
+                    DatabaseFault.STALE_ADDRESS,
+                    DatabaseFault.STOP_POD,
+                    DatabaseFault.CUT_POD_REDIS,
+                    DatabaseFault.CUT_POD_DATABASE),
+            null,
+            null,
+            null,
+            null,
+            true);
 
     public DatabaseSetup {
         DrillSettings.require(

@@ -1,17 +1,14 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.DatabaseFaultTable.Context;
+import dev.lockstep.drill.DatabasePlan.Beside;
 import dev.lockstep.drill.RecoveryChecker.Strike;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.Deque;
 import java.util.List;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -26,12 +23,9 @@ final class DatabaseStriker implements AutoCloseable {
     /** Longer than writers should take, so that the next fault does not hide that they are late. */
     private static final long PAUSE = 2 * RecoveryChecker.ALLOWED;
 
-    /** A database fault that is due {@code nanos} after the Redis fault with this number has begun. */
-    private record Beside(int fault, long nanos) {}
-
     private final List<DatabaseFault> kinds;
-    private final Deque<Beside> beside = new ArrayDeque<>();
-    private final Consumer<DatabaseFault> cause;
+    private final Deque<Beside> beside;
+    private final Context context;
     private final LongSupplier clock;
     private final DrillListener listener;
     private final List<Strike> strikes = new ArrayList<>();
@@ -40,34 +34,13 @@ final class DatabaseStriker implements AutoCloseable {
     private int alone;
     private long databaseQuiet;
 
-    /** @param cause returns when the database accepts writes again */
-    DatabaseStriker(
-            DatabaseDrillSettings settings, Consumer<DatabaseFault> cause, LongSupplier clock, DrillListener listener) {
-        this.cause = cause;
-        this.clock = clock;
+    DatabaseStriker(DatabasePlan plan, Context context, DrillListener listener) {
+        this.context = context;
+        this.clock = context.clock();
         this.listener = listener;
-        kinds = order(settings.database().faults(), settings.seed());
-        if (!kinds.isEmpty()) {
-            alone = ALONE;
-            DatabaseWorkload workload = new DatabaseWorkload(settings.seed(), -2);
-            List<Schedule.Step> steps = settings.schedule().steps();
-            for (int i = 0; i < steps.size(); i += 2) {
-                // Every second seed takes the other half: the first fault of Redis is always of the same kind.
-                int step = Math.min(i + Math.floorMod(settings.seed(), 2), steps.size() - 1);
-                beside.add(new Beside(step, TimeUnit.MILLISECONDS.toNanos(workload.faultMillis())));
-            }
-        }
-    }
-
-    /** Any six consecutive seeds cover all orders of three kinds. */
-    static List<DatabaseFault> order(Set<DatabaseFault> faults, long seed) {
-        List<DatabaseFault> order = new ArrayList<>(new TreeSet<>(faults));
-        order.removeIf(fault -> !fault.strikesAllPods());
-        Collections.rotate(order, Math.floorMod(seed, 6));
-        if (Math.floorMod(seed, 6) >= 3) {
-            Collections.reverse(order);
-        }
-        return order;
+        kinds = plan.ofDatabase();
+        beside = new ArrayDeque<>(plan.beside());
+        alone = kinds.isEmpty() ? 0 : ALONE;
     }
 
     /** Begins the faults that come beside those of Redis, and notes when a fault is over. Call this many times a second. */
@@ -112,10 +85,11 @@ final class DatabaseStriker implements AutoCloseable {
 
     private void begin(long now) {
         DatabaseFault kind = kinds.get(strikes.size() % kinds.size());
-        listener.onFault(now, kind.what());
+        DatabaseFaultTable.Row row = DatabaseFaultTable.of(kind);
+        listener.onFault(now, row.what());
         running = CompletableFuture.supplyAsync(
                 () -> {
-                    cause.accept(kind);
+                    row.action().begin(context, ReplicaExcuse.NO_POD).run();
                     return new Strike(kind, now, clock.getAsLong());
                 },
                 task -> new Thread(task, "drill-database-fault").start());

@@ -37,10 +37,10 @@ public final class Drill {
 
     Drill(DrillSettings settings, List<Subject.Connector> clients) {
         if (settings.faults().contains(FaultKind.GUARDED_EMPTY_PRIMARY)) {
-            new Guard(settings.serverBin()).cli(); // fails before any server starts
+            Guard.cli(settings.serverBin()); // fails before any server starts
         }
         DrillSettings.require(
-                clients.equals(Clients.USUAL) || !settings.schedule().pausesApplication(),
+                clients.equals(Clients.USUAL) || !Schedule.of(settings).pausesApplication(),
                 "only the usual clients can run in a process of their own");
         this.settings = settings;
         this.clients = List.copyOf(clients);
@@ -76,7 +76,7 @@ public final class Drill {
             listener.onPhase("connecting clients");
             DrillEndpoint endpoint = settings.endpoint();
             List<String> uris = endpoint == null ? List.of(deployment.uri()) : servers.behind(endpoint);
-            if (settings.schedule().pausesApplication()) {
+            if (Schedule.of(settings).pausesApplication()) {
                 try (ApplicationProcess application = new ApplicationProcess(uris, settings, observed::roles)) {
                     return play(application, application.process());
                 }
@@ -94,7 +94,7 @@ public final class Drill {
             shown = application.counts();
             servers.startClock();
             application.start(servers.origin());
-            Schedule schedule = settings.schedule();
+            Schedule schedule = Schedule.of(settings);
             Set<Integer> keySlots = application.keys().stream().map(Key::slot).collect(Collectors.toSet());
             FaultLoop faults = servers.faults(
                     schedule, keySlots, () -> application.counts().get(0).ok(), process);

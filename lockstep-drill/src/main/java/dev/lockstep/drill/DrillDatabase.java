@@ -143,19 +143,16 @@ final class DrillDatabase implements AutoCloseable {
         }
     }
 
+    DatabasePair pair() {
+        return pair;
+    }
+
     /** Returns when the database accepts the writes of every pod again. */
-    void suffer(DatabaseFault fault, long seed, LongSupplier clock) {
-        switch (fault) {
-            case END_CONNECTIONS -> pair.endConnections();
-            case RESTART -> pair.restart();
-            case SWITCHOVER -> {
-                if (setup.faults().contains(DatabaseFault.STALE_ADDRESS) && setup.pgpoolBin() == null) {
-                    switchOverWithout(stalePod(seed), clock);
-                } else {
-                    pair.switchOver();
-                }
-            }
-            default -> throw new IllegalArgumentException(fault.id() + " strikes a pod");
+    void switchOver(long seed, LongSupplier clock) {
+        if (setup.faults().contains(DatabaseFault.STALE_ADDRESS) && setup.pgpoolBin() == null) {
+            switchOverWithout(stalePod(seed), clock);
+        } else {
+            pair.switchOver();
         }
     }
 

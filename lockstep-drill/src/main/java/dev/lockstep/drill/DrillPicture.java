@@ -44,7 +44,7 @@ public final class DrillPicture {
     private DrillPicture(DrillResult result) {
         this.result = result;
         this.axis = new TimeAxis(svg, result.lengthNanos(), 0, LEFT, RIGHT);
-        this.labels = new FaultLabels(result.faults(), axis, RIGHT);
+        this.labels = new FaultLabels(result.faults(), DrillPicture::inShort, axis, RIGHT);
         this.top = HEAD + labels.lines() * LABEL_LINE;
         this.bottom = top + result.clients().size() * CLIENT;
     }
@@ -61,6 +61,10 @@ public final class DrillPicture {
      */
     public static void write(DrillResult result, Path file) {
         Page.write(svg(result), file);
+    }
+
+    private static String inShort(FaultWindow fault) {
+        return FaultTable.of(fault.kind()).inShort();
     }
 
     private static String seconds(long nanos) {
@@ -109,7 +113,7 @@ public final class DrillPicture {
     /** The picture's text alternative. */
     private String description() {
         String faults = result.faults().stream()
-                .map(fault -> fault.kind().inShort() + " at " + seconds(fault.fromNanos()))
+                .map(fault -> inShort(fault) + " at " + seconds(fault.fromNanos()))
                 .collect(Collectors.joining(", "));
         String clients = result.clients().stream()
                 .map(client -> client.name() + ": "
@@ -152,11 +156,7 @@ public final class DrillPicture {
                 y - 12,
                 label.end() - label.x(),
                 LABEL_LINE);
-        svg.add(
-                "<text class=\"" + wide(label) + "\" x=\"%.1f\" y=\"%.1f\">%s</text>",
-                label.x(),
-                y,
-                label.fault().kind().inShort());
+        svg.add("<text class=\"" + wide(label) + "\" x=\"%.1f\" y=\"%.1f\">%s</text>", label.x(), y, label.text());
     }
 
     private double baseline(FaultLabels.Label label) {

@@ -29,6 +29,34 @@ public record DrillSettings(
         @Nullable Path serverBin,
         @Nullable DrillEndpoint endpoint) {
 
+    /** Never add to these: that would change the schedule of every seed. */
+    private static final Set<FaultKind> USUAL_FAULTS = Set.of(
+            FaultKind.KILL_PRIMARY,
+            FaultKind.FREEZE_PRIMARY,
+            FaultKind.PAUSE_PRIMARY,
+            FaultKind.RESTART_PRIMARY,
+            FaultKind.EMPTY_PRIMARY,
+            FaultKind.KILL_REPLICA,
+            FaultKind.PAUSE_REPLICA,
+            FaultKind.EMPTY_REPLICA,
+            FaultKind.ADD_REPLICA,
+            FaultKind.REMOVE_REPLICA,
+            FaultKind.KILL_SENTINEL,
+            FaultKind.PAUSE_SENTINEL,
+            FaultKind.CUT_APP_PRIMARY,
+            FaultKind.CUT_APP_REPLICA,
+            FaultKind.CUT_PRIMARY_REPLICA,
+            FaultKind.SLOW_APP_PRIMARY,
+            FaultKind.SLOW_PRIMARY_REPLICA,
+            FaultKind.ISOLATE_PRIMARY,
+            FaultKind.ISOLATE_PRIMARY_AND_REPLICA,
+            FaultKind.KILL_PRIMARY_AND_REPLICA,
+            FaultKind.SWITCHOVER,
+            FaultKind.PROMOTE_REPLICA,
+            FaultKind.MOVE_SLOTS,
+            FaultKind.SWALLOW_APP_PRIMARY,
+            FaultKind.PAUSE_APP);
+
     /**
      * A kind of deployment that can be drilled.
      *
@@ -89,7 +117,9 @@ public record DrillSettings(
                 duration.toSeconds() >= 5 && duration.toHours() <= 1,
                 "the duration must be 5 s to 1 h; got " + Words.duration(duration));
         for (FaultKind fault : faults) {
-            require(fault.fits(topology), fault.id() + " cannot be applied to " + topology.withArticle());
+            require(
+                    FaultTable.of(fault).fits(topology),
+                    fault.id() + " cannot be applied to " + topology.withArticle());
         }
         require(
                 (endpoint != null) == (topology == Topology.ENDPOINT),
@@ -126,17 +156,16 @@ public record DrillSettings(
         return new DrillSettings(topology, 1, true, length, usualFaults(topology), Load.USUAL, null);
     }
 
-    /** A minute of all faults, drawn from a seed. */
+    /** A minute of the usual faults, drawn from a seed. */
     public static DrillSettings random(Topology topology, long seed) {
         return new DrillSettings(topology, seed, false, Duration.ofMinutes(1), usualFaults(topology), Load.USUAL, null);
     }
 
-    /** All faults. The two older topologies lack the one that was added for database drills, so that each seed keeps its schedule. */
     private static Set<FaultKind> usualFaults(Topology topology) {
-        Set<FaultKind> kinds = FaultKind.all(topology);
-        kinds.add(FaultKind.PAUSE_APP);
-        if (topology != Topology.ENDPOINT) {
-            kinds.remove(FaultKind.LOSE_WRITES);
+        Set<FaultKind> kinds = EnumSet.copyOf(USUAL_FAULTS);
+        kinds.removeIf(kind -> !FaultTable.of(kind).fits(topology));
+        if (topology == Topology.ENDPOINT) {
+            kinds.add(FaultKind.LOSE_WRITES); // the other topologies are older than this fault
         }
         return kinds;
     }
@@ -175,10 +204,6 @@ public record DrillSettings(
         if (!met) {
             throw new IllegalArgumentException(otherwise);
         }
-    }
-
-    Schedule schedule() {
-        return isStory ? Schedule.story(topology) : Schedule.random(topology, seed, duration, faults);
     }
 
     /** The command line that runs the same drill again. */

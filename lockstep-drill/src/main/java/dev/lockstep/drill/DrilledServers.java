@@ -61,7 +61,7 @@ final class DrilledServers implements AutoCloseable {
         }
         LocalDeployment deployment = plan.start();
         try {
-            return new DrilledServers(topology, deployment, new Guard(serverBin), nanoTime, listener);
+            return new DrilledServers(topology, deployment, new Guard(serverBin, PASSWORD), nanoTime, listener);
         } catch (RuntimeException e) {
             deployment.close();
             throw e;

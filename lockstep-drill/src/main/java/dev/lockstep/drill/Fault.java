@@ -1,5 +1,6 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.FaultTable.Trait;
 import java.time.Duration;
 
 /**
@@ -24,5 +25,13 @@ record Fault(FaultKind kind, Duration lasting, int pick, Duration delay) {
     /** The index of the target among the candidates within the shard. */
     int choice(int shards, int targets) {
         return pick / shards % targets;
+    }
+
+    FaultTable.Row row() {
+        return FaultTable.of(kind);
+    }
+
+    boolean has(Trait trait) {
+        return row().has(trait);
     }
 }

@@ -2,6 +2,7 @@ package dev.lockstep.drill;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Function;
 
 /** Places the names of faults above a time axis, so that they do not overlap. */
 final class FaultLabels {
@@ -17,16 +18,17 @@ final class FaultLabels {
      * @param line from 0, the one next to the axis
      * @param fitsLarge whether it also fits on a small screen, where letters are larger
      */
-    record Label(FaultWindow fault, double x, double end, int line, boolean fitsLarge) {}
+    record Label(FaultWindow fault, String text, double x, double end, int line, boolean fitsLarge) {}
 
     private final List<Label> all = new ArrayList<>();
 
     /** @param right where names must end */
-    FaultLabels(List<FaultWindow> faults, TimeAxis axis, double right) {
+    FaultLabels(List<FaultWindow> faults, Function<FaultWindow, String> name, TimeAxis axis, double right) {
         double[] ends = new double[MOST_LINES];
         double largeEnd = 0;
         for (FaultWindow fault : faults) {
-            int letters = fault.kind().inShort().length();
+            String text = name.apply(fault);
+            int letters = text.length();
             double x = Math.min(axis.x(fault.fromNanos()), right - letters * LETTER);
             int line = 0;
             while (line < MOST_LINES && ends[line] > x) {
@@ -37,7 +39,7 @@ final class FaultLabels {
                 boolean fitsLarge = line == 0 && largeEnd <= x && large <= right;
                 largeEnd = fitsLarge ? large : largeEnd;
                 ends[line] = x + letters * LETTER;
-                all.add(new Label(fault, x, ends[line], line, fitsLarge));
+                all.add(new Label(fault, text, x, ends[line], line, fitsLarge));
             }
         }
     }

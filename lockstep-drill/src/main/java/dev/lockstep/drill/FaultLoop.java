@@ -1,5 +1,7 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.FaultTable.Target;
+import dev.lockstep.drill.FaultTable.Trait;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -14,9 +16,13 @@ import org.jspecify.annotations.Nullable;
  * recovered. One thread calls {@link #tick} every few milliseconds; time is an argument.
  */
 final class FaultLoop {
+
+    /** Fewer calls within a fault prove nothing about it; the shard that it strikes must have its share of them. */
+    static final int CALLS_PER_FAULT = 200;
+
     private static final long PATIENCE_NANOS = 60_000_000_000L;
     /** The effects of a fault show in the calls right after it, so this many calls still count as part of the fault. */
-    private static final long CALLS_AFTERWARDS = 2L * Judge.CALLS_PER_FAULT;
+    private static final long CALLS_AFTERWARDS = 2L * CALLS_PER_FAULT;
 
     private static final long LONGEST_WAIT_NANOS = 10_000_000_000L;
 
@@ -98,7 +104,7 @@ final class FaultLoop {
             return fault.run.mayHeal();
         }
         return running.stream()
-                .filter(other -> other.healed < 0 && other.run.fault().kind().takesPrimary())
+                .filter(other -> other.healed < 0 && other.run.fault().has(Trait.TAKES_PRIMARY))
                 .allMatch(other -> other.run.mayHeal());
     }
 
@@ -125,7 +131,7 @@ final class FaultLoop {
         }
         due.remove();
         waitingSince = -1;
-        Running fault = new Running(new FaultRun(context, step.fault()), now);
+        Running fault = new Running(FaultRun.begin(context, step.fault()), now);
         running.add(fault);
         progress.accept(text(fault));
     }
@@ -146,25 +152,23 @@ final class FaultLoop {
     private boolean canBegin(Fault fault) {
         int shard = fault.shard(observed.count());
         ObservedShard observedShard = observed.shard(shard);
-        boolean lastCopy = observed.count() > 1 && fault.kind().takesPrimary();
-        boolean needsReplica = lastCopy || fault.kind().target() == FaultKind.Target.REPLICA;
-        int needed = fault.kind().takesReplicaToo() ? 2 : needsReplica ? 1 : 0;
+        boolean lastCopy = observed.count() > 1 && fault.has(Trait.TAKES_PRIMARY);
+        boolean needsReplica = lastCopy || fault.row().target() == Target.REPLICA;
+        int needed = fault.has(Trait.TAKES_REPLICA_TOO) ? 2 : needsReplica ? 1 : 0;
         if (observedShard.nodes(NodeLane.State.REPLICA).size() < needed) {
             return false; // in the middle of a failover none may be in sync
         }
         boolean alone = running.stream().noneMatch(other -> other.run.fault().kind() == fault.kind());
-        if (Schedule.isCompanion(fault.kind())) {
-            boolean sentinel = fault.kind().target() == FaultKind.Target.SENTINEL;
+        if (fault.has(Trait.COMPANION)) {
+            boolean sentinel = fault.row().target() == Target.SENTINEL;
             return alone
                     && (!sentinel
                             || running.stream()
-                                    .noneMatch(
-                                            other -> other.run.fault().kind().target() == FaultKind.Target.SENTINEL));
+                                    .noneMatch(other -> other.run.fault().row().target() == Target.SENTINEL));
         }
         boolean bearable = running.stream()
                 .map(other -> other.run.fault())
-                .allMatch(other ->
-                        Schedule.isCompanion(other.kind()) || Schedule.mayOverlap(fault, other, observed.count()));
+                .allMatch(other -> other.has(Trait.COMPANION) || Schedule.mayOverlap(fault, other, observed.count()));
         return bearable && (running.isEmpty() ? poller.isWhole() : isReady(fault, shard));
     }
 

@@ -12,13 +12,6 @@ package dev.lockstep.drill;
 public record FaultWindow(
         FaultKind kind, String target, int shard, long fromNanos, long healedNanos, long settledNanos) {
 
-    /** Whether this fault emptied a shard that may have held the write's key, after the write had begun. */
-    boolean mayHaveEmptied(History history, RecordedCall write) {
-        return kind == FaultKind.EMPTY_PRIMARY
-                && write.invoked() <= settledNanos
-                && history.placement().mayHold(shard, history.key(write).slot(), fromNanos, settledNanos);
-    }
-
     /** Such as {@code node-1 killed, back after the failover}. */
     public String text() {
         return target + " " + kind.what();

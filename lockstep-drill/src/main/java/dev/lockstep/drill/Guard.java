@@ -16,10 +16,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Runs deploy/guard.sh, which the build copies next to this class, as a server's start script would. */
-record Guard(@Nullable Path serverBin) {
+record Guard(@Nullable Path serverBin, String password) {
 
     /** The client next to the server, or else on the PATH. */
-    Path cli() {
+    static Path cli(@Nullable Path serverBin) {
         Stream<Path> beside =
                 Stream.ofNullable(serverBin).map(bin -> bin.toAbsolutePath().resolveSibling("."));
         String path = System.getenv().getOrDefault("PATH", "");
@@ -31,9 +31,10 @@ record Guard(@Nullable Path serverBin) {
                         + " and there is none on the PATH or next to --server-bin; install redis-tools"));
     }
 
-    /** Kills the server, and starts it without its data when and how the guard says. Returns its name. */
-    String restartEmpty(LocalDeployment deployment, LocalServer server) {
-        List<String> options = new ArrayList<>(List.of("--cli=" + cli(), "--wait=40", "--self=" + address(server)));
+    /** Kills the server, and starts it without its data when and how the guard says.  */
+    void restartEmpty(LocalDeployment deployment, LocalServer server) {
+        List<String> options =
+                new ArrayList<>(List.of("--cli=" + cli(serverBin), "--wait=40", "--self=" + address(server)));
         if (deployment.sentinels().isEmpty()) {
             options.add("--cluster=" + deployment.directory().resolve(server.name() + "/nodes.conf"));
         } else {
@@ -46,14 +47,13 @@ record Guard(@Nullable Path serverBin) {
         } catch (IOException e) {
             throw new UncheckedIOException("cannot run the guard: " + e.getMessage(), e);
         }
-        return server.name();
     }
 
     private static String address(LocalServer server) {
         return server.host() + ":" + server.port();
     }
 
-    private static List<String> run(List<String> options) throws IOException {
+    private List<String> run(List<String> options) throws IOException {
         List<String> command = new ArrayList<>(List.of("/bin/sh", "-c"));
         try (InputStream script = Objects.requireNonNull(Guard.class.getResourceAsStream("guard.sh"))) {
             command.add(new String(script.readAllBytes(), UTF_8));
@@ -61,7 +61,7 @@ record Guard(@Nullable Path serverBin) {
         command.add("guard.sh");
         command.addAll(options);
         ProcessBuilder builder = new ProcessBuilder(command);
-        builder.environment().put("REDISCLI_AUTH", DrilledServers.PASSWORD);
+        builder.environment().put("REDISCLI_AUTH", password);
         builder.environment().remove("REDIS_SENTINEL_PASSWORD");
         Process guard = builder.start();
         Thread endOfJvm = new Thread(guard::destroy, "drill-guard-end");

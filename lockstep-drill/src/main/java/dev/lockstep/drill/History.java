@@ -1,5 +1,6 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.FaultTable.Trait;
 import dev.lockstep.topology.Promise;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -143,5 +144,12 @@ final class History {
     /** Where the keys were. */
     Placement placement() {
         return placement;
+    }
+
+    /** Whether the fault emptied a shard that may have held the write's key, after the write had begun. */
+    boolean mayBeEmptiedBy(FaultWindow fault, RecordedCall write) {
+        return FaultTable.of(fault.kind()).has(Trait.EXCUSES_LOSS)
+                && write.invoked() <= fault.settledNanos()
+                && placement.mayHold(fault.shard(), key(write).slot(), fault.fromNanos(), fault.settledNanos());
     }
 }

@@ -11,8 +11,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Turns a history into a verdict. A pure function. */
 final class Judge {
-    /** Fewer calls within a fault prove nothing about it; the shard that it strikes must have its share of them. */
-    static final int CALLS_PER_FAULT = 200;
 
     private Judge() {}
 
@@ -86,10 +84,10 @@ final class Judge {
                     .filter(call -> history.placement()
                             .mayHold(fault.shard(), history.key(call).slot(), call.invoked(), call.returned()))
                     .count();
-            int share = CALLS_PER_FAULT / history.placement().shards();
-            if (within.size() < CALLS_PER_FAULT) {
+            int share = FaultLoop.CALLS_PER_FAULT / history.placement().shards();
+            if (within.size() < FaultLoop.CALLS_PER_FAULT) {
                 unseen.add("Only " + within.size() + " calls fell into the fault \"" + fault.text() + "\"; "
-                        + CALLS_PER_FAULT + " are needed");
+                        + FaultLoop.CALLS_PER_FAULT + " are needed");
             } else if (concerned < share) {
                 unseen.add("Only " + concerned + " calls of its shard fell into the fault \"" + fault.text() + "\"; "
                         + share + " are needed");

@@ -35,7 +35,8 @@ final class KeywiseFaults {
     }
 
     /** Kills one or both feeds of a primary. A copier without feeds loses its other connections to that primary instead. */
-    String breakFeed(LocalServer primary, boolean both) throws InterruptedException {
+    String breakFeed(int pick) throws InterruptedException {
+        LocalServer primary = source.side().primary(pick);
         String label = source.side().label(primary);
         PsyncRefusal refusal = source.side().refusal();
         if (refusal != null && refusal.changes() == CopyDrillSettings.Changes.NONE) {
@@ -46,6 +47,7 @@ final class KeywiseFaults {
             return "the copier's connections to " + label;
         }
         waiter.await(() -> killFeed(primary), BOUND, "the copier has a feed at " + label);
+        boolean both = pick % 2 == 0;
         return (both && killFeed(primary) ? "two feeds of " : "one feed of ") + label;
     }
 
@@ -54,7 +56,8 @@ final class KeywiseFaults {
         return feed.find() && "1".equals(String.valueOf(primary.command("CLIENT", "KILL", "ID", feed.group(1))));
     }
 
-    String flush(LocalServer primary) throws InterruptedException {
+    String flush(int pick) throws InterruptedException {
+        LocalServer primary = source.side().primary(pick);
         List<String> exists = new ArrayList<>(List.of("EXISTS"));
         exists.addAll(CopySide.keys(primary, "filler:1??")); // nobody writes these again
         primary.command("FLUSHDB");
@@ -64,7 +67,8 @@ final class KeywiseFaults {
         return "database 0 of " + source.side().label(primary);
     }
 
-    String swap(LocalServer primary) throws InterruptedException {
+    String swap(int pick) throws InterruptedException {
+        LocalServer primary = source.side().primary(pick);
         LocalServer copy = target.deployment().primary();
         primary.command("EVAL", MARK, "1", MARKER);
         expect("a write to database 1", () -> "10".equals(copy.command("EVAL", FIND, "1", MARKER)));

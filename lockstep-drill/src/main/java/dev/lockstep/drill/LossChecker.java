@@ -1,5 +1,6 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.FaultTable.Trait;
 import dev.lockstep.topology.Promise;
 import java.util.ArrayList;
 import java.util.List;
@@ -41,7 +42,7 @@ final class LossChecker implements Checker {
             List<RecordedCall> gone = writes.gone();
             for (RecordedCall write : gone) {
                 if ((write.op() == Op.APPEND_DURABLE || (write.op() == Op.APPEND_TO_ONE && mustSurvive(history, write)))
-                        && faults.stream().noneMatch(fault -> fault.mayHaveEmptied(history, write))) {
+                        && faults.stream().noneMatch(fault -> history.mayBeEmptiedBy(fault, write))) {
                     String whom = write.op() == Op.APPEND_DURABLE ? "all replicas" : "one replica";
                     broken.add(new Violation(
                             Anomaly.CONFIRMED_WRITE_LOST,
@@ -94,7 +95,7 @@ final class LossChecker implements Checker {
                 .findFirst();
         long until = next.map(PrimaryChange::after).orElse(Long.MAX_VALUE);
         return faults.stream()
-                .noneMatch(fault -> !fault.kind().sparesReplicas()
+                .noneMatch(fault -> !FaultTable.of(fault.kind()).has(Trait.SPARES_REPLICAS)
                         && fault.fromNanos() <= until
                         && fault.settledNanos() >= write.invoked()
                         && placement.mayHold(fault.shard(), slot, write.invoked(), until));

@@ -1,5 +1,7 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.FaultTable.Target;
+import dev.lockstep.drill.FaultTable.Trait;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -7,6 +9,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,16 +28,12 @@ record Schedule(List<Step> steps, Duration length) {
 
     private static final long SHORTEST_PAUSE_MILLIS = 1_000;
 
-    private static final List<FaultKind> COMPANIONS = List.of(
+    /** The seeds draw these companions in this order. Newer ones follow them. */
+    private static final List<FaultKind> FIRST_COMPANIONS = List.of(
             FaultKind.SLOW_PRIMARY_REPLICA,
             FaultKind.CUT_APP_REPLICA,
             FaultKind.KILL_SENTINEL,
             FaultKind.PAUSE_SENTINEL);
-
-    /** Whether this kind may overlap any other fault, since it removes no copy of the data. */
-    static boolean isCompanion(FaultKind kind) {
-        return COMPANIONS.contains(kind) || kind == FaultKind.PAUSE_APP;
-    }
 
     Schedule {
         steps = strikingOneSentinel(
@@ -50,13 +49,29 @@ record Schedule(List<Step> steps, Duration length) {
         int pick = -1;
         for (Step step : steps) {
             Fault fault = step.fault();
-            if (fault.kind().target() == FaultKind.Target.SENTINEL) {
+            if (fault.row().target() == Target.SENTINEL) {
                 pick = pick < 0 ? fault.pick() : pick;
                 fault = new Fault(fault.kind(), fault.lasting(), pick, fault.delay());
             }
             all.add(new Step(step.at(), fault));
         }
         return List.copyOf(all);
+    }
+
+    /** The schedule of the client's drill. */
+    static Schedule of(DrillSettings settings) {
+        return settings.isStory()
+                ? story(settings.topology())
+                : random(settings.topology(), settings.seed(), settings.duration(), settings.faults());
+    }
+
+    /** The same faults, each so much later. */
+    Schedule delayedBy(Duration delay) {
+        return new Schedule(
+                steps.stream()
+                        .map(step -> new Step(step.at().plus(delay), step.fault()))
+                        .toList(),
+                length.plus(delay));
     }
 
     boolean pausesApplication() {
@@ -136,7 +151,7 @@ record Schedule(List<Step> steps, Duration length) {
     private static Schedule drawn(DrillSettings.Topology topology, long seed, Duration length, Set<FaultKind> kinds) {
         SplittableRandom random = new SplittableRandom(seed);
         List<FaultKind> choice = kinds.stream().sorted().toList();
-        List<FaultKind> companions = COMPANIONS.stream().filter(kinds::contains).toList();
+        List<FaultKind> companions = companions(choice);
         List<Step> steps = new ArrayList<>();
         List<FaultKind> deck = new ArrayList<>();
         long at = 2_000L + random.nextInt(1_000);
@@ -151,8 +166,9 @@ record Schedule(List<Step> steps, Duration length) {
             }
             if (!companions.isEmpty() && random.nextInt(3) == 0) {
                 FaultKind companion = companions.get(random.nextInt(companions.size()));
-                if (bearsCompany(fault.kind())
-                        && !(fault.kind().isPartition() && companion == FaultKind.SLOW_PRIMARY_REPLICA)) {
+                if (allowsOverlap(fault)
+                        && !(fault.has(Trait.PARTITION)
+                                && FaultTable.of(companion).has(Trait.SLOWS_LINK))) {
                     Fault beside = fault(companion, random);
                     Duration lasting = fault.lasting().plusMillis(500 + random.nextInt(1_000));
                     steps.add(new Step(
@@ -207,6 +223,14 @@ record Schedule(List<Step> steps, Duration length) {
         }
     }
 
+    /** The companions that strike a server. */
+    private static List<FaultKind> companions(List<FaultKind> choice) {
+        return Stream.concat(FIRST_COMPANIONS.stream().filter(choice::contains), choice.stream())
+                .filter(kind -> FaultTable.of(kind).has(Trait.COMPANION) && kind != FaultKind.PAUSE_APP)
+                .distinct()
+                .toList();
+    }
+
     private static long end(Step step) {
         return step.at().plus(step.fault().lasting()).toMillis();
     }
@@ -223,7 +247,7 @@ record Schedule(List<Step> steps, Duration length) {
     /** A fault that strikes a cluster while another one is there; null if the random draws find none. */
     private static @Nullable Fault second(Fault first, List<FaultKind> choice, SplittableRandom random, int shards) {
         // The hardest case for a move is a failover of one of its two shards.
-        if (first.kind().takesPrimary() && choice.contains(FaultKind.MOVE_SLOTS) && random.nextInt(3) > 0) {
+        if (first.has(Trait.TAKES_PRIMARY) && choice.contains(FaultKind.MOVE_SLOTS) && random.nextInt(3) > 0) {
             Fault move = new Fault(FaultKind.MOVE_SLOTS, Duration.ZERO, first.pick(), Duration.ZERO);
             if (mayOverlap(first, move, shards)) {
                 return move;
@@ -243,13 +267,13 @@ record Schedule(List<Step> steps, Duration length) {
      * strike a primary, and neither may add or remove nodes. Slots may move meanwhile, as long as their keys can.
      */
     static boolean mayOverlap(Fault one, Fault other, int shards) {
-        if (shards == 1 || !bearsCompany(one.kind()) || !bearsCompany(other.kind())) {
+        if (shards == 1 || !allowsOverlap(one) || !allowsOverlap(other)) {
             return false;
         }
         if (movesSlots(one) || movesSlots(other)) {
             return movesSlots(one) ? mayMeet(one, other, shards) : mayMeet(other, one, shards);
         }
-        boolean primaries = strikesPrimary(one.kind()) && strikesPrimary(other.kind());
+        boolean primaries = strikesPrimary(one) && strikesPrimary(other);
         return one.shard(shards) != other.shard(shards) && !primaries;
     }
 
@@ -258,54 +282,36 @@ record Schedule(List<Step> steps, Duration length) {
      * very epoch in which its replica was elected, and keep the slots. Redis then leaves the shard split in two.
      */
     private static boolean mayMeet(Fault move, Fault other, int shards) {
-        boolean outlives = other.kind() == FaultKind.PROMOTE_REPLICA
-                || other.kind() == FaultKind.SWITCHOVER
-                || other.kind() == FaultKind.FREEZE_PRIMARY;
-        return other.kind() != FaultKind.MOVE_SLOTS
-                && !other.kind().isPartition()
-                && other.kind() != FaultKind.CUT_APP_PRIMARY
-                && other.kind() != FaultKind.SLOW_APP_PRIMARY
-                && !(outlives && other.shard(shards) == move.destination(shards));
+        return !movesSlots(other)
+                && !other.has(Trait.PARTITION)
+                && !other.has(Trait.BLOCKS_MOVES)
+                && !(other.has(Trait.OLD_PRIMARY_LIVES) && other.shard(shards) == move.destination(shards));
     }
 
     private static boolean movesSlots(Fault fault) {
         return fault.kind() == FaultKind.MOVE_SLOTS;
     }
 
-    private static boolean strikesPrimary(FaultKind kind) {
-        return kind.takesPrimary() || kind.target() == FaultKind.Target.PRIMARY;
+    private static boolean strikesPrimary(Fault fault) {
+        return fault.has(Trait.TAKES_PRIMARY) || fault.row().target() == Target.PRIMARY;
     }
 
-    /** False for faults that add or remove nodes, which wait for all observers, and for the fault that empties a shard. */
-    private static boolean bearsCompany(FaultKind kind) {
-        return !isCompanion(kind)
-                && kind != FaultKind.ADD_REPLICA
-                && kind != FaultKind.REMOVE_REPLICA
-                && kind != FaultKind.EMPTY_PRIMARY
-                && !kind.isAboutGuard();
+    /** Whether the schedule may lay another fault over this one. */
+    private static boolean allowsOverlap(Fault fault) {
+        return !fault.has(Trait.COMPANION) && !fault.has(Trait.ALONE);
     }
 
     private static Fault fault(FaultKind kind, SplittableRandom random) {
-        long lasting = switch (kind) {
-            case ADD_REPLICA, RESTART_PRIMARY, EMPTY_PRIMARY, EMPTY_REPLICA, PROMOTE_REPLICA, SWITCHOVER, MOVE_SLOTS ->
-                0;
-            case GUARDED_EMPTY_PRIMARY, UNGUARDED_EMPTY_PRIMARY -> 0;
-            case PAUSE_PRIMARY -> 100L + random.nextInt(500);
-            case KILL_PRIMARY, KILL_PRIMARY_AND_REPLICA, LOSE_WRITES -> 2_000L + random.nextInt(3_000);
-            case FREEZE_PRIMARY, ISOLATE_PRIMARY, ISOLATE_PRIMARY_AND_REPLICA -> 3_500L + random.nextInt(3_000);
-            case PAUSE_APP -> SHORTEST_PAUSE_MILLIS + random.nextInt(7_000); // some outlast the usual timeout of a call
-            default -> 1_000L + random.nextInt(3_000);
-        };
-        boolean slow = kind == FaultKind.SLOW_APP_PRIMARY || kind == FaultKind.SLOW_PRIMARY_REPLICA;
+        FaultTable.Row row = FaultTable.of(kind);
         return new Fault(
                 kind,
-                Duration.ofMillis(lasting),
+                row.lasting().draw(random),
                 random.nextInt(1_000),
-                slow ? Duration.ofMillis(10L + random.nextInt(90)) : Duration.ZERO);
+                row.has(Trait.SLOWS_LINK) ? Duration.ofMillis(10L + random.nextInt(90)) : Duration.ZERO);
     }
 
     /** How long the deployment usually needs to recover after the fault is healed, in milliseconds. */
     private static long settling(FaultKind kind) {
-        return kind.takesPrimary() ? 5_000 : 2_000;
+        return FaultTable.of(kind).has(Trait.TAKES_PRIMARY) ? 5_000 : 2_000;
     }
 }

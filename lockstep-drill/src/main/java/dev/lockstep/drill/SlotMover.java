@@ -59,8 +59,8 @@ final class SlotMover {
         return move.slots().size() + " slots of shard " + (move.from() + 1);
     }
 
-    /** Moves the slots, and returns the move's name when all have arrived. */
-    String run() {
+    /** Moves the slots, and returns when all have arrived. */
+    void run() {
         List<Integer> slots = move.slots().stream().sorted().toList();
         for (int tries = 1; ; tries++) {
             try {
@@ -69,7 +69,7 @@ final class SlotMover {
                 if (gather(slots, from, to)
                         && context.deployment().moveSlots(from, to, slots).run()) {
                     context.placement().ends(move, context.clock().getAsLong());
-                    return name();
+                    return;
                 }
             } catch (LocalRedisException e) {
                 if (tries == TRIES) {

@@ -30,7 +30,7 @@ final class SwitchoverChecker implements Checker {
         for (FaultWindow switchover : planned) {
             for (Acknowledged appends : lists) {
                 List<RecordedCall> gone = within(switchover, appends.gone(), history).stream()
-                        .filter(append -> faults.stream().noneMatch(it -> it.mayHaveEmptied(history, append)))
+                        .filter(append -> faults.stream().noneMatch(it -> history.mayBeEmptiedBy(it, append)))
                         .toList();
                 judged += gone.size()
                         + within(switchover, appends.there(), history).size();

@@ -75,7 +75,8 @@ class CopyPlanTest {
             targets.add(plan.target());
             plan.strikes().forEach(strike -> {
                 faults.add(strike.fault());
-                assertThat(strike.fault().fits(plan.source(), plan.target())).isTrue();
+                assertThat(CopyFaultFit.fits(strike.fault(), plan.source(), plan.target()))
+                        .isTrue();
             });
         }
         assertThat(sources).containsExactlyInAnyOrder(CopyDrillSettings.Kind.values());
@@ -131,7 +132,7 @@ class CopyPlanTest {
                     CopyDrillSettings.Kind next = plan.sourceAfter(strike);
                     others.add(next);
                     assertThat(plan.strikes().subList(i, plan.strikes().size()))
-                            .allMatch(later -> later.fault().fits(next, plan.target()));
+                            .allMatch(later -> CopyFaultFit.fits(later.fault(), next, plan.target()));
                 }
             }
         }

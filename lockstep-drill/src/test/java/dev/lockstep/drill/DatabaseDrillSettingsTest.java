@@ -17,6 +17,9 @@ import org.junit.jupiter.params.provider.EnumSource;
 class DatabaseDrillSettingsTest {
     private static final Duration SHORT = Duration.ofSeconds(20);
 
+    /** The faults of Redis wait this long for the first fault of a pod. */
+    private static final Duration OPENING = Duration.ofSeconds(4);
+
     private static DatabaseDrillSettings brief(DrillSettings.Topology topology, long seed) {
         return DatabaseDrillSettings.random(topology, seed).withDuration(SHORT);
     }
@@ -26,19 +29,24 @@ class DatabaseDrillSettingsTest {
     void twentySecondsHaveTwoFaultsAtLeastOfWhichTheFirstLosesWrites(DrillSettings.Topology topology) {
         Set<FaultKind> drawn = EnumSet.noneOf(FaultKind.class);
         for (long seed = 0; seed < 300; seed++) {
-            List<Schedule.Step> steps = brief(topology, seed).schedule().steps();
+            List<Schedule.Step> steps =
+                    DatabasePlan.of(brief(topology, seed)).ofRedis().steps();
             steps.forEach(step -> drawn.add(step.fault().kind()));
             assertThat(steps).as("seed %d", seed).hasSizeGreaterThanOrEqualTo(2);
             assertThat(steps.stream().limit(2).map(step -> step.fault().kind())).contains(FaultKind.LOSE_WRITES);
             assertThat(steps)
-                    .allMatch(step -> step.at().plus(step.fault().lasting()).compareTo(SHORT.plusSeconds(7)) <= 0);
+                    .allMatch(step -> step.at()
+                                    .plus(step.fault().lasting())
+                                    .compareTo(SHORT.plus(OPENING).plusSeconds(7))
+                            <= 0);
         }
         assertThat(drawn).isEqualTo(brief(topology, 1).faults());
     }
 
     @Test
     void sixSeedsHaveTheFaultsOfTheDatabaseInAllOrders() {
-        assertThat(LongStream.range(5, 11).mapToObj(seed -> DatabaseStriker.order(DatabaseSetup.USUAL.faults(), seed)))
+        assertThat(LongStream.range(5, 11)
+                        .mapToObj(seed -> DatabasePlan.of(brief(SENTINEL, seed)).ofDatabase()))
                 .doesNotHaveDuplicates();
     }
 
@@ -46,22 +54,29 @@ class DatabaseDrillSettingsTest {
     void theShortestDrillHasEachFaultOfAPodAndTheFirstComesAlone() {
         for (long seed = 0; seed < 100; seed++) {
             DatabaseDrillSettings settings = brief(SENTINEL, seed).withDuration(Duration.ofSeconds(10));
-            List<PodStriker.Step> steps = PodStriker.plan(settings);
+            List<DatabasePlan.PodStep> steps = DatabasePlan.of(settings).ofPods();
 
             assertThat(steps)
-                    .extracting(PodStriker.Step::kind)
+                    .extracting(DatabasePlan.PodStep::kind)
                     .startsWith(DatabaseFault.CUT_POD_REDIS)
                     .contains(DatabaseFault.STOP_POD, DatabaseFault.CUT_POD_DATABASE);
-            assertThat(steps).extracting(PodStriker.Step::pod).contains(1, 2);
+            assertThat(steps).extracting(DatabasePlan.PodStep::pod).contains(1, 2);
             assertThat(steps.get(0).atNanos() + steps.get(0).lastingNanos())
-                    .isLessThan(settings.delayedSchedule().steps().get(0).at().toNanos());
+                    .isLessThan(DatabasePlan.of(settings)
+                            .ofRedis()
+                            .steps()
+                            .get(0)
+                            .at()
+                            .toNanos());
         }
     }
 
     @Test
     void theSameSeedGivesTheSameSchedule() {
-        assertThat(brief(CLUSTER, 5).schedule()).isEqualTo(brief(CLUSTER, 5).schedule());
-        assertThat(brief(CLUSTER, 5).schedule()).isNotEqualTo(brief(CLUSTER, 6).schedule());
+        assertThat(DatabasePlan.of(brief(CLUSTER, 5)).ofRedis())
+                .isEqualTo(DatabasePlan.of(brief(CLUSTER, 5)).ofRedis());
+        assertThat(DatabasePlan.of(brief(CLUSTER, 5)).ofRedis())
+                .isNotEqualTo(DatabasePlan.of(brief(CLUSTER, 6)).ofRedis());
     }
 
     @Test

@@ -84,7 +84,7 @@ class DrillIT {
                 .as(VerdictTable.text(result))
                 .isEqualTo(new Verdict(Verdict.Kind.VALID, List.of()));
         assertThat(result.clients()).extracting(ClientResult::name).containsExactly("Lockstep", "Plain Lettuce");
-        assertThat(result.faults()).hasSameSizeAs(settings.schedule().steps());
+        assertThat(result.faults()).hasSameSizeAs(Schedule.of(settings).steps());
         assertThat(result.nodes()).hasSize(nodes);
         assertThat(progress).hasSizeGreaterThan(5);
         assertThat(faults).hasSizeGreaterThanOrEqualTo(2 * result.faults().size());

@@ -88,7 +88,8 @@ class DrillPictureTest {
                         FaultKind.values()[i % FaultKind.values().length], "node-1", 0, i * 1_100_000_000L, 0, 0))
                 .toList();
         TimeAxis axis = new TimeAxis(new Markup(), result.lengthNanos(), 0, 200, 780);
-        List<FaultLabels.Label> labels = new FaultLabels(faults, axis, 780).all();
+        List<FaultLabels.Label> labels =
+                new FaultLabels(faults, fault -> FaultTable.of(fault.kind()).inShort(), axis, 780).all();
 
         assertThat(labels).hasSizeGreaterThan(8);
         for (FaultLabels.Label label : labels) {

@@ -32,7 +32,9 @@ class DrillSettingsTest {
     void readsFaultsByTheirIds() {
         assertThat(FaultKind.parse("kill-primary, pause-replica", SENTINEL))
                 .containsExactlyInAnyOrder(FaultKind.KILL_PRIMARY, FaultKind.PAUSE_REPLICA);
-        assertThat(FaultKind.parse("all", SENTINEL)).hasSize(23);
+        assertThat(FaultKind.parse("all", SENTINEL))
+                .contains(FaultKind.KILL_PRIMARY, FaultKind.LOSE_WRITES)
+                .doesNotContain(FaultKind.GUARDED_EMPTY_PRIMARY, FaultKind.UNGUARDED_EMPTY_PRIMARY);
     }
 
     @Test

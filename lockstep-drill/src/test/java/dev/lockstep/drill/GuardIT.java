@@ -38,7 +38,7 @@ class GuardIT {
     @BeforeEach
     void findTheClient() throws IOException {
         try {
-            Files.createSymbolicLink(folder.resolve("redis-cli"), new Guard(DrillIT.serverBin()).cli());
+            Files.createSymbolicLink(folder.resolve("redis-cli"), Guard.cli(DrillIT.serverBin()));
         } catch (IllegalArgumentException e) {
             abort("there is no redis-cli");
         }

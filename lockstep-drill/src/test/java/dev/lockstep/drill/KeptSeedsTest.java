@@ -45,13 +45,12 @@ class KeptSeedsTest {
     @MethodSource("keptSeeds")
     void theScheduleIsTheSame(
             Topology topology, long seed, String faults, String databaseFaults, List<String> recorded) {
-        Schedule schedule = DatabaseDrillSettings.random(topology, seed)
+        DatabaseDrillSettings settings = DatabaseDrillSettings.random(topology, seed)
                 .withDuration(Duration.ofSeconds(20))
                 .withFaults(FaultKind.parse(faults, topology))
-                .withDatabase(DatabaseSetup.USUAL.withFaults(DatabaseFault.parse(databaseFaults)))
-                .delayedSchedule();
+                .withDatabase(DatabaseSetup.USUAL.withFaults(DatabaseFault.parse(databaseFaults)));
 
-        assertThat(schedule.steps())
+        assertThat(DatabasePlan.of(settings).ofRedis().steps())
                 .map(step -> step.fault().kind().id() + "@" + step.at().toMillis() + "+"
                         + step.fault().lasting().toMillis())
                 .isEqualTo(recorded);

@@ -91,8 +91,7 @@ class NegativeControlIT {
     /** Lettuce keeps to one of them, and which one is not for us to say. */
     private static long seedThatCutsBothReplicas() {
         long seed = 1;
-        while (DrillIT.settings(SENTINEL, seed, SECONDS_OF_LOAD, FaultKind.CUT_PRIMARY_REPLICA)
-                        .schedule()
+        while (Schedule.of(DrillIT.settings(SENTINEL, seed, SECONDS_OF_LOAD, FaultKind.CUT_PRIMARY_REPLICA))
                         .steps()
                         .stream()
                         .map(step -> step.fault().pick() % 2)

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class PinnedClientSeedsTest {
 
     private static List<String> schedule(Topology topology, long seed) {
-        return ScheduleText.of(DrillSettings.random(topology, seed).schedule());
+        return ScheduleText.of(Schedule.of(DrillSettings.random(topology, seed)));
     }
 
     @Test

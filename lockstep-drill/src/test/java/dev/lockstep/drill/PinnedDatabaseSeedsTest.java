@@ -14,10 +14,10 @@ class PinnedDatabaseSeedsTest {
 
     /** The faults of Redis, then those of the database, then those of single pods. */
     private static List<String> faults(Topology topology, long seed) {
-        DatabaseDrillSettings settings = DatabaseDrillSettings.random(topology, seed);
-        List<String> all = new ArrayList<>(ScheduleText.of(settings.delayedSchedule()));
-        DatabaseStriker.order(settings.database().faults(), seed).forEach(kind -> all.add(kind.id()));
-        PodStriker.plan(settings)
+        DatabasePlan plan = DatabasePlan.of(DatabaseDrillSettings.random(topology, seed));
+        List<String> all = new ArrayList<>(ScheduleText.of(plan.ofRedis()));
+        plan.ofDatabase().forEach(kind -> all.add(kind.id()));
+        plan.ofPods()
                 .forEach(step -> all.add(step.kind().id() + "@" + step.atNanos() / 1_000_000 + "+"
                         + step.lastingNanos() / 1_000_000 + "#" + step.pod()));
         return all;

@@ -5,6 +5,8 @@ import static dev.lockstep.drill.DrillSettings.Topology.SENTINEL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import dev.lockstep.drill.FaultTable.Target;
+import dev.lockstep.drill.FaultTable.Trait;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -56,7 +58,7 @@ class ScheduleTest {
         for (long seed = 0; seed < 500; seed++) {
             assertThat(Schedule.random(SENTINEL, seed, MINUTE, ALL).steps().stream()
                             .map(Schedule.Step::fault)
-                            .filter(fault -> fault.kind().target() == FaultKind.Target.SENTINEL)
+                            .filter(fault -> fault.row().target() == Target.SENTINEL)
                             .map(Fault::pick)
                             .distinct())
                     .hasSizeLessThan(2);
@@ -71,12 +73,10 @@ class ScheduleTest {
                     Schedule.random(SENTINEL, seed, MINUTE, ALL).steps()) {
                 open.removeIf(other -> other.at().plus(other.fault().lasting()).compareTo(step.at()) <= 0);
                 open.add(step);
-                assertThat(open.stream()
-                                .filter(other ->
-                                        !Schedule.isCompanion(other.fault().kind())))
+                assertThat(open.stream().filter(other -> !other.fault().has(Trait.COMPANION)))
                         .as("faults of data nodes at %s with seed %d", step.at(), seed)
                         .hasSizeLessThanOrEqualTo(1);
-                assertThat(open.stream().filter(other -> other.fault().kind().target() == FaultKind.Target.SENTINEL))
+                assertThat(open.stream().filter(other -> other.fault().row().target() == Target.SENTINEL))
                         .as("faults of Sentinels at %s with seed %d", step.at(), seed)
                         .hasSizeLessThanOrEqualTo(1);
             }
@@ -102,10 +102,8 @@ class ScheduleTest {
             for (List<Schedule.Step> pair : overlapping(steps)) {
                 together++;
                 Fault second = pair.get(1).fault();
-                movesMet += pair.get(0).fault().kind() == FaultKind.MOVE_SLOTS
-                                && second.kind().takesPrimary()
-                        ? 1
-                        : 0;
+                movesMet +=
+                        pair.get(0).fault().kind() == FaultKind.MOVE_SLOTS && second.has(Trait.TAKES_PRIMARY) ? 1 : 0;
             }
         }
 
@@ -173,11 +171,11 @@ class ScheduleTest {
             DrillSettings usual = DrillSettings.random(topology, seed);
             Set<FaultKind> ofServers = EnumSet.copyOf(usual.faults());
             ofServers.remove(FaultKind.PAUSE_APP);
-            List<Schedule.Step> steps = usual.schedule().steps();
+            List<Schedule.Step> steps = Schedule.of(usual).steps();
 
             assertThat(steps)
                     .filteredOn(step -> step.fault().kind() != FaultKind.PAUSE_APP)
-                    .isEqualTo(usual.withFaults(ofServers).schedule().steps());
+                    .isEqualTo(Schedule.of(usual.withFaults(ofServers)).steps());
             Duration thawed = Duration.ZERO;
             for (int i = 0; i < steps.size(); i++) {
                 Schedule.Step step = steps.get(i);
@@ -186,8 +184,7 @@ class ScheduleTest {
                     thawed = step.at().plus(step.fault().lasting());
                     boolean leads =
                             i + 1 < steps.size() && steps.get(i + 1).at().equals(step.at());
-                    justBeforeAFailover +=
-                            leads && steps.get(i + 1).fault().kind().takesPrimary() ? 1 : 0;
+                    justBeforeAFailover += leads && steps.get(i + 1).fault().has(Trait.TAKES_PRIMARY) ? 1 : 0;
                 }
             }
             assertThat(thawed).isPositive().isLessThan(usual.duration());
@@ -206,7 +203,8 @@ class ScheduleTest {
 
     @Test
     void keepsPausesOfTheApplicationFromTheStoryAndFromCaches() {
-        assertThat(DrillSettings.story(SENTINEL).schedule().pausesApplication()).isFalse();
+        assertThat(Schedule.of(DrillSettings.story(SENTINEL)).pausesApplication())
+                .isFalse();
         assertThat(FaultKind.parse("all", SENTINEL)).doesNotContain(FaultKind.PAUSE_APP);
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> new DatabaseDrillSettings(SENTINEL, 1, MINUTE, EnumSet.of(FaultKind.PAUSE_APP), null))
@@ -224,7 +222,7 @@ class ScheduleTest {
     /** Pairs of faults that begin while the other is there, or together with it, companions aside. */
     private static List<List<Schedule.Step>> overlapping(List<Schedule.Step> steps) {
         List<Schedule.Step> grave = steps.stream()
-                .filter(step -> !Schedule.isCompanion(step.fault().kind()))
+                .filter(step -> !step.fault().has(Trait.COMPANION))
                 .toList();
         List<List<Schedule.Step>> pairs = new ArrayList<>();
         for (int i = 1; i < grave.size(); i++) {
