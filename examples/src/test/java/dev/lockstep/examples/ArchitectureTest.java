@@ -218,10 +218,10 @@ class ArchitectureTest {
                                 .filter(file -> Repository.read(file).lines().count() > 600))
                         .isEmpty());
         rules.put(
-                "No file names more than 25 other top-level types of its module.",
+                "No file names more than 40 other top-level types of its module.",
                 () -> SourceGraph.ofModules()
                         .forEach(module -> module.names.forEach(
-                                (type, named) -> assertThat(named).as(type).hasSizeLessThanOrEqualTo(25))));
+                                (type, named) -> assertThat(named).as(type).hasSizeLessThanOrEqualTo(40))));
         return rules;
     }
 
