@@ -2,28 +2,22 @@ package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.Shards;
-import dev.lockstep.sync.internal.shard.ShardArrival;
 import dev.lockstep.sync.internal.source.PsyncName;
 import dev.lockstep.sync.internal.source.PsyncSource;
 import dev.lockstep.sync.internal.source.SourceListener;
 import dev.lockstep.sync.internal.source.SourceSettings;
 import dev.lockstep.sync.internal.spool.Spool;
-import dev.lockstep.sync.internal.spool.SpoolLimits;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
-import java.nio.file.Path;
-import java.time.Duration;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Opens the spool of a source shard, with the PSYNC connection that fills it. Thread-safe. */
+/** Makes the PSYNC connections that fill the spools of a source's shards. Thread-safe. */
 final class Arrivals {
-
-    private static final Duration SOURCE_PATIENCE = Duration.ofSeconds(60);
 
     private final ServerAccess source;
     private final SourceSettings settings;
@@ -35,12 +29,7 @@ final class Arrivals {
                 .with(new PsyncName(psyncCommand));
     }
 
-    ShardArrival open(String shard, Path folder, long spoolBytes) {
-        Spool spool = Spool.open(folder, SpoolLimits.of(spoolBytes));
-        return new ShardArrival(spool, listener -> source(shard, spool, listener), SOURCE_PATIENCE);
-    }
-
-    PsyncSource source(String shard, Spool spool, SourceListener listener) {
+    PsyncSource of(String shard, Spool spool, SourceListener listener) {
         return new PsyncSource(source.opener(), source.loop(), nodesOf(shard), spool, settings, listener);
     }
 

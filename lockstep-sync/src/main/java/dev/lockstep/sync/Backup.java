@@ -4,6 +4,7 @@ import dev.lockstep.sync.internal.archive.Archive;
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.MomentLog;
 import dev.lockstep.sync.internal.archive.Retention;
+import dev.lockstep.sync.internal.backup.BackupOptions;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -15,7 +16,6 @@ import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps a snapshot of each shard of a deployment and every later write in a folder, from which {@link Restore} brings back a moment.
@@ -29,42 +29,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Backup {
 
-    /** What the user may set. Only {@link #with} changes one, before it is shared. */
-    static final class Choices implements Cloneable {
-        Duration every = Duration.ofHours(24);
-        Duration uploadLag = Duration.ofHours(1);
-
-        @Nullable
-        Duration keep;
-
-        boolean deletes = true;
-
-        @Nullable
-        Duration momentEvery;
-
-        boolean packs;
-        boolean ignoresSourceMemory;
-        List<String> after = List.of();
-        String psyncCommand = "PSYNC";
-        BackupListener listener = BackupListener.NONE;
-
-        Choices copy() {
-            try {
-                return (Choices) clone();
-            } catch (CloneNotSupportedException e) {
-                throw new AssertionError(e);
-            }
-        }
-    }
-
     private final Deployment source;
     private final Path folder;
-    private final Choices choices;
+    private final BackupOptions options;
 
-    private Backup(Deployment source, Path folder, Choices choices) {
+    private Backup(Deployment source, Path folder, BackupOptions options) {
         this.source = source;
         this.folder = folder;
-        this.choices = choices;
+        this.options = options;
     }
 
     /**
@@ -76,7 +48,7 @@ public final class Backup {
             throw new IllegalArgumentException(
                     "The URI names database " + source.database() + ", and a backup takes all databases; leave it out");
         }
-        return new Backup(source, folder, new Choices());
+        return new Backup(source, folder, new BackupOptions());
     }
 
     /** How often each shard gets a new snapshot; 24 hours if not set. It gets one sooner if much is written. */
@@ -142,10 +114,8 @@ public final class Backup {
         return with(next -> next.listener = listener);
     }
 
-    private Backup with(Consumer<Choices> change) {
-        Choices next = choices.copy();
-        change.accept(next);
-        return new Backup(source, folder, next);
+    private Backup with(Consumer<BackupOptions> change) {
+        return new Backup(source, folder, options.with(change));
     }
 
     /**
@@ -190,7 +160,7 @@ public final class Backup {
         try {
             Retention.release(BackupFolder.open(folder), name);
         } catch (OperatorNeededException e) {
-            throw SyncException.of(e);
+            throw e.forUser();
         } catch (IOException e) {
             throw new SyncException("The backup in " + folder + " cannot be written: " + e, e);
         }
@@ -200,7 +170,7 @@ public final class Backup {
         Clock clock = Clock.systemUTC();
         connected(servers -> {
             try (Archive archive = servers.open(folder, clock.instant())) {
-                new BackupRun(servers, archive, choices, clock).backUp(once);
+                new BackupRun(servers, archive, options, clock).backUp(once);
             }
         });
     }
@@ -212,7 +182,7 @@ public final class Backup {
     private void connected(Task task) throws InterruptedException {
         try (NetworkThreads threads = NetworkThreads.start();
                 ServerAccess access = ServerAccess.open(source, threads, "lockstep-moments");
-                BackupSource servers = new BackupSource(access, choices)) {
+                BackupSource servers = new BackupSource(access, options)) {
             task.run(servers);
         } catch (OperatorNeededException e) {
             throw SyncException.atStart(e);

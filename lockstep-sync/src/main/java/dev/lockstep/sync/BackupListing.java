@@ -96,7 +96,7 @@ public record BackupListing(
                                     Optional.ofNullable(note.failingSince()),
                                     note.failure())));
         } catch (OperatorNeededException e) {
-            throw SyncException.of(e);
+            throw e.forUser();
         }
     }
 }

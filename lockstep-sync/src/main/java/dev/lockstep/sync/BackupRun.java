@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.ClosedFiles;
 import dev.lockstep.sync.internal.archive.Moment;
 import dev.lockstep.sync.internal.archive.MomentLog;
+import dev.lockstep.sync.internal.backup.BackupOptions;
 import dev.lockstep.sync.internal.backup.Closing;
 import dev.lockstep.sync.internal.backup.Incidents;
 import dev.lockstep.sync.internal.backup.MomentSource;
@@ -22,14 +23,14 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** One run of a {@link Backup}: it takes the moments, looks after the recorders, and tidies the folder, each on its own thread. */
+/** One run of a {@code Backup}: it takes the moments, looks after the recorders, and tidies the folder, each on its own thread. */
 final class BackupRun {
     private static final long SECOND = 1_000;
     private static final Duration PATIENCE = Duration.ofMinutes(5);
 
     private final BackupSource source;
     private final Archive archive;
-    private final Backup.Choices choices;
+    private final BackupOptions options;
     private final Clock clock;
     private final Instant began;
     private final BackupWarnings warnings;
@@ -45,12 +46,12 @@ final class BackupRun {
     private Instant unsettledAt;
     private boolean sound;
 
-    BackupRun(BackupSource source, Archive archive, Backup.Choices choices, Clock clock) throws IOException {
+    BackupRun(BackupSource source, Archive archive, BackupOptions options, Clock clock) throws IOException {
         this.source = source;
         this.archive = archive;
-        this.choices = choices;
+        this.options = options;
         this.clock = clock;
-        this.warnings = new BackupWarnings(choices.listener::warning);
+        this.warnings = new BackupWarnings(options.listener::warning);
         this.began = clock.instant();
         this.reportedGap = began;
         this.unsettledAt = began;
@@ -58,19 +59,19 @@ final class BackupRun {
         this.log = new MomentLog(archive);
         this.incidents = new Incidents(backup);
         Recorder.Context context = new Recorder.Context(
-                archive, choices.every, clock, incidents, source.names(), choices.listener::event, this::warn);
+                archive, options.every, clock, incidents, source.names(), options.listener::event, this::warn);
         this.recorders = new Recorders(context, source.streams(clock));
-        this.closing = new Closing(log, recorders, choices.uploadLag, began);
-        this.tidying = new Tidying(context, log, choices.deletes);
+        this.closing = new Closing(log, recorders, options.uploadLag, began);
+        this.tidying = new Tidying(context, log, options.deletes);
         this.closed = new ClosedFiles(
-                archive.folder(), choices.packs, choices.after, choices.uploadLag, clock, tidying::delayed);
+                archive.folder(), options.packs, options.after, options.uploadLag, clock, tidying::delayed);
     }
 
     void backUp(boolean once) throws IOException, InterruptedException {
         backup.latestTime()
                 .filter(time -> time.isAfter(began.plusSeconds(1)))
                 .ifPresent(
-                        time -> choices.listener.warning(
+                        time -> options.listener.warning(
                                 "The backup has moments up to " + time
                                         + ", which is in the future. Check the clock. The latest moment is the one that was taken last"));
         Thread moments = new Thread(this::takeMoments, "lockstep-moments");
@@ -110,7 +111,7 @@ final class BackupRun {
         log.close();
         backup = backup.reopen();
         backup.force(); // a recorder that has failed has not closed its increment
-        incidents.name(backup, archive.folder(), Instant.MAX, choices.listener::warning);
+        incidents.name(backup, archive.folder(), Instant.MAX, options.listener::warning);
         tidying.spare(recorders.runs(), backup.latestOf(archive.session()).isEmpty());
         tidying.turn(closed);
     }
@@ -134,7 +135,7 @@ final class BackupRun {
         report(latest, now);
         try {
             closing.turn(backup, now);
-            incidents.name(backup, archive.folder(), now, choices.listener::warning);
+            incidents.name(backup, archive.folder(), now, options.listener::warning);
         } catch (IOException e) {
             if (Thread.interrupted()) {
                 throw new InterruptedException();
@@ -154,7 +155,7 @@ final class BackupRun {
         boolean isSound =
                 latest != null && latest.plus(BackupFolder.LONGEST_DELAY).isAfter(now);
         if (isSound && !sound) {
-            choices.listener.event("The backup is sound up to " + latest + ", and follows the source");
+            options.listener.event("The backup is sound up to " + latest + ", and follows the source");
         } else if (!isSound
                 && (latest != null
                         || unsettledAt.plus(BackupFolder.LONGEST_DELAY).isBefore(now))) {
@@ -187,8 +188,8 @@ final class BackupRun {
                     tidying.clockIsAhead(moments.clockAhead(moment));
                     incidents.see(moment);
                     log.add(moment);
-                    if (choices.momentEvery != null
-                            && Duration.between(lastExact, moment.time()).abs().compareTo(choices.momentEvery) >= 0) {
+                    if (options.momentEvery != null
+                            && Duration.between(lastExact, moment.time()).abs().compareTo(options.momentEvery) >= 0) {
                         lastExact = moment.time();
                         addExact(moments);
                     }

@@ -1,6 +1,7 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.archive.Archive;
+import dev.lockstep.sync.internal.backup.BackupOptions;
 import dev.lockstep.sync.internal.backup.MomentSource;
 import dev.lockstep.sync.internal.backup.Recorders;
 import dev.lockstep.sync.internal.backup.TrueNames;
@@ -30,12 +31,12 @@ final class BackupSource implements AutoCloseable {
     /** Writes the spools. A slow disk must not delay the answers for a moment. */
     private final ServerAccess streams;
 
-    private final Backup.Choices choices;
+    private final BackupOptions options;
 
-    BackupSource(ServerAccess source, Backup.Choices choices) {
+    BackupSource(ServerAccess source, BackupOptions options) {
         this.source = source;
         this.streams = source.withOwnLoop("lockstep-source");
-        this.choices = choices;
+        this.options = options;
     }
 
     List<Shard> shards() {
@@ -47,7 +48,7 @@ final class BackupSource implements AutoCloseable {
     }
 
     Recorders.Sources streams(Clock clock) {
-        return new Arrivals(streams, choices.psyncCommand, clock::millis)::source;
+        return new Arrivals(streams, options.psyncCommand, clock::millis)::of;
     }
 
     TrueNames names() {
@@ -67,7 +68,7 @@ final class BackupSource implements AutoCloseable {
         List<NodeAddress> nodes = shards().stream()
                 .flatMap(shard -> Shards.nodeToReplicate(shard).stream())
                 .toList();
-        PsyncOffer offer = PsyncOffer.of(source, nodes, new PsyncName(choices.psyncCommand));
+        PsyncOffer offer = PsyncOffer.of(source, nodes, new PsyncName(options.psyncCommand));
         if (offer.verdict() == PsyncOffer.Verdict.REFUSED) {
             throw new SyncException(
                     "A backup needs PSYNC, and " + offer.why() + ". Grant the user +psync and +replconf."
@@ -78,7 +79,7 @@ final class BackupSource implements AutoCloseable {
             try (ServerConnection probe = source.probe(node)) {
                 ServerFacts facts = probe.facts();
                 if (facts.text("role").equals("master")) {
-                    SourceChecks.memory(facts, choices.ignoresSourceMemory).ifPresent(this::report);
+                    SourceChecks.memory(facts, options.ignoresSourceMemory).ifPresent(this::report);
                 }
                 if (source.isSharded()) {
                     clusterNodes = Objects.requireNonNullElse(
@@ -94,7 +95,7 @@ final class BackupSource implements AutoCloseable {
                 shards().stream()
                         .flatMap(shard -> Shards.histories(shard).stream())
                         .collect(Collectors.toSet()));
-        return Archive.open(folder, facts, choices.keep, now, choices.listener::warning);
+        return Archive.open(folder, facts, options.keep, now, options.listener::warning);
     }
 
     private void report(Preflight.Finding finding) {
@@ -102,7 +103,7 @@ final class BackupSource implements AutoCloseable {
         if (finding.weight() == Preflight.Weight.FAILS) {
             throw new SyncException(text);
         }
-        choices.listener.warning(text);
+        options.listener.warning(text);
     }
 
     @Override

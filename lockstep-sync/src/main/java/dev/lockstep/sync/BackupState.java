@@ -54,7 +54,7 @@ public record BackupState(
         try {
             return of(BackupFolder.open(folder));
         } catch (OperatorNeededException e) {
-            throw SyncException.of(e);
+            throw e.forUser();
         }
     }
 

@@ -3,7 +3,6 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.keywise.KeywiseRecords;
 import dev.lockstep.sync.internal.keywise.News;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.source.PsyncOffer;
@@ -35,7 +34,7 @@ record CopyWay(Kind kind, String refusal) {
 
     /** @param records the target's records of a copy from this source */
     static CopyWay of(PsyncOffer offer, boolean renamed, List<ShardRecord> records) {
-        boolean byPsync = records.stream().anyMatch(record -> !KeywiseRecords.wrote(record));
+        boolean byPsync = records.stream().anyMatch(record -> !record.isKeywise());
         return switch (offer.verdict()) {
             case OFFERED -> new CopyWay(Kind.REPLICA, "");
             case UNKNOWN ->

@@ -25,7 +25,7 @@ final class ExistingKeys {
 
     /** Counting stops at so many keys. */
     private static final int MOST_COUNTED = 100_000;
-    /** If the count is only for the listener, it also stops after so many pages of about 1,000 keys. */
+    /** A rough count also stops after so many pages of about 1,000 keys. */
     private static final int MOST_PAGES = 200;
 
     private final TargetNodes primaries;
@@ -36,11 +36,9 @@ final class ExistingKeys {
         this.context = context;
     }
 
-    void announce(SyncListener listener) throws RetryLaterException, InterruptedException {
-        Counted counted = count(MOST_PAGES);
-        if (counted.keys > 0) {
-            listener.replaces(counted.keys);
-        }
+    /** How many there are at least. */
+    long roughCount() throws RetryLaterException, InterruptedException {
+        return count(MOST_PAGES).keys;
     }
 
     private Counted count(int mostPages) throws RetryLaterException, InterruptedException {

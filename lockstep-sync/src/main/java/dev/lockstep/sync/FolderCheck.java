@@ -80,7 +80,7 @@ public record FolderCheck(FileCheck files, Optional<Instant> restores) {
                             report.warnings()),
                     restores ? Optional.ofNullable(latest).map(Cut::time) : Optional.empty());
         } catch (OperatorNeededException e) {
-            throw SyncException.of(e);
+            throw e.forUser();
         }
     }
 

@@ -6,8 +6,8 @@ import dev.lockstep.sync.internal.keywise.KeywiseRecords;
 import dev.lockstep.sync.internal.keywise.News;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.outlet.Throttle;
 import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,13 +18,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** The copy key by key of all shards of a source, and its progress. Thread-safe. */
 final class KeywiseLane implements Lane, KeywiseProgress {
-
-    private static final Logger LOG = LoggerFactory.getLogger(KeywiseLane.class);
 
     /** A caller with a shorter bound polls. */
     private static final Duration POLLING = Duration.ofSeconds(1);
@@ -51,7 +47,7 @@ final class KeywiseLane implements Lane, KeywiseProgress {
     private final CopyWay way;
     private final ServerAccess source;
     private final CopyContext context;
-    private final SyncListener listener;
+    private final CopyEvents events;
     private final KeywiseCopy copy;
     private final Thread thread;
     private final Map<String, Tally> tallies = new ConcurrentHashMap<>();
@@ -65,19 +61,17 @@ final class KeywiseLane implements Lane, KeywiseProgress {
     private ShardRecord.Phase phase = ShardRecord.Phase.DIVERGED;
     private News.@Nullable Kind toldOf;
 
-    KeywiseLane(
-            CopyWay way,
-            ServerAccess source,
-            CopyContext context,
-            Throttle throttle,
-            Duration checkEvery,
-            SyncListener listener) {
+    KeywiseLane(CopyWay way, ServerAccess source, CopyContext context, CopyEvents events) {
         this.way = way;
         this.source = source;
         this.context = context;
-        this.listener = listener;
+        this.events = events;
         this.copy = new KeywiseCopy(new KeywiseCopy.Setup(
-                source, context, throttle, Runtime.getRuntime().maxMemory(), checkEvery, this));
+                source,
+                context,
+                context.options().newThrottle(context::now),
+                Runtime.getRuntime().maxMemory(),
+                this));
         this.thread = new Thread(copy, "lockstep-copy-keywise");
         thread.setDaemon(true);
     }
@@ -138,7 +132,7 @@ final class KeywiseLane implements Lane, KeywiseProgress {
     }
 
     private Tally tally(String shard) {
-        return tallies.computeIfAbsent(shard, name -> new Tally(new ShardProgress(name, context::now, listener)));
+        return tallies.computeIfAbsent(shard, name -> new Tally(new ShardProgress(name, context::now, events)));
     }
 
     @Override
@@ -166,25 +160,16 @@ final class KeywiseLane implements Lane, KeywiseProgress {
     public void news(News news) {
         if (news.kind() != toldOf) {
             toldOf = news.kind();
-            warn(way.warning(news).toString());
+            events.keyByKey(way.warning(news).toString());
         }
     }
 
     @Override
     public void untold(String example) {
-        warn(
+        events.keyByKey(
                 "The source has changed the " + example
                         + " and did not tell of it. From now on rounds read all keys again and"
                         + " again, and the target lags by a round. Check notify-keyspace-events, and any proxy before the source");
-    }
-
-    private void warn(String what) {
-        LOG.warn("{}", what);
-        try {
-            listener.keyByKey(what);
-        } catch (RuntimeException e) {
-            LOG.warn("A listener failed", e);
-        }
     }
 
     @Override
@@ -228,7 +213,7 @@ final class KeywiseLane implements Lane, KeywiseProgress {
 
     @Override
     public void ended(@Nullable RuntimeException why) {
-        failure = SyncException.seen(why);
+        failure = why == null ? null : OperatorNeededException.forUser(why);
         current().forEach(tally -> tally.progress.ended(why));
     }
 }

@@ -26,12 +26,14 @@ import org.slf4j.LoggerFactory;
 /**
  * One side of a copy as it was found before the copy begins. Immutable.
  *
+ * @param asTyped see {@link DeploymentIdentity#asTyped}
  * @param histories of its primaries, and those that they continue
  * @param memory its record of the copy into it that has the name which was asked for
  * @param copies its records of all copies into it
  * @param listed its register of named copies
  */
 record KnownDeployment(
+        String asTyped,
         DeploymentIdentity identity,
         Set<String> histories,
         CopyRecord memory,
@@ -69,6 +71,7 @@ record KnownDeployment(
             String nodes =
                     access.isSharded() ? probe.askOrError("CLUSTER", "NODES").string() : "";
             return new KnownDeployment(
+                    DeploymentIdentity.asTyped(access.deployment()),
                     DeploymentIdentity.of(access, nodes == null ? "" : nodes),
                     histories,
                     copies.getOrDefault(own, CopyRecord.NOTHING),
@@ -106,8 +109,8 @@ record KnownDeployment(
     private static boolean leadsBack(CopyRecord copy, KnownDeployment target, Selection selection) {
         DeploymentIdentity from = copy.source();
         boolean isBack = copy.continues(target.histories()) || (from != null && from.isSame(target.identity()));
-        String copied = copy.selection();
-        return isBack && selection.mayShareKeys(copied == null ? Selection.ALL : Selection.parse(copied));
+
+        return isBack && selection.mayShareKeys(CopyRecord.parseSelection(copy.selection()));
     }
 
     /** What the other copies into this deployment mean for one of this selection. */

@@ -2,6 +2,7 @@ package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.load.LoadChoices;
+import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
@@ -37,8 +38,9 @@ public final class Load {
     }
 
     private final Search search;
-    /** Has the target for a source too, which no step of a load asks. */
-    private final SyncSettings settings;
+
+    private final Deployment target;
+    private final CopyOptions options;
 
     private final Way way;
     private final LoadListener listener;
@@ -49,9 +51,10 @@ public final class Load {
      */
     private record Way(OptionalLong then, boolean areOneSource, boolean salvages, boolean allowsEviction) {}
 
-    private Load(Search search, SyncSettings settings, Way way, LoadListener listener) {
+    private Load(Search search, Deployment target, CopyOptions options, Way way, LoadListener listener) {
         this.search = search;
-        this.settings = settings;
+        this.target = target;
+        this.options = options;
         this.way = way;
         this.listener = listener;
     }
@@ -66,7 +69,12 @@ public final class Load {
             throw new IllegalArgumentException("The target's URI names database " + target.database()
                     + "; leave that out, and use --map-database 0=" + target.database());
         }
-        return new Load(search, SyncSettings.of(target, target).existing(Existing.FAIL), way, LoadListener.NONE);
+        return new Load(
+                search,
+                target,
+                new CopyOptions().with(first -> first.existing = Existing.FAIL),
+                way,
+                LoadListener.NONE);
     }
 
     /**
@@ -107,7 +115,9 @@ public final class Load {
      * @throws IllegalArgumentException if the copy gets a name, or several databases become one
      */
     public Load with(UnaryOperator<SyncSettings> setters) {
-        SyncSettings next = setters.apply(settings);
+        // The setters belong to the settings of a copy, which need a source. The load passes its target, and takes no
+        // source back.
+        SyncSettings next = setters.apply(new SyncSettings(target, target, options));
         if (next.selection().own().isNamed()) {
             throw new IllegalArgumentException(
                     "Files are loaded once, so they need no --copy-name. Keep their keys apart with --map-prefix");
@@ -116,12 +126,13 @@ public final class Load {
             throw new IllegalArgumentException("--map-database makes one database of several, whose keys could meet."
                     + " Choose one of them with --databases");
         }
-        return new Load(search, next, way, listener);
+        return new Load(search, next.target(), next.options(), way, listener);
     }
 
     /** Loads each server's data up to its first damage. If not set, a damaged file ends the load before it changes anything. */
     public Load salvage(boolean salvage) {
-        return new Load(search, settings, new Way(way.then, way.areOneSource, salvage, way.allowsEviction), listener);
+        return new Load(
+                search, target, options, new Way(way.then, way.areOneSource, salvage, way.allowsEviction), listener);
     }
 
     /**
@@ -129,11 +140,11 @@ public final class Load {
      * not set, an eviction fails the load.
      */
     public Load allowEviction(boolean allow) {
-        return new Load(search, settings, new Way(way.then, way.areOneSource, way.salvages, allow), listener);
+        return new Load(search, target, options, new Way(way.then, way.areOneSource, way.salvages, allow), listener);
     }
 
     public Load listener(LoadListener events) {
-        return new Load(search, settings, way, events);
+        return new Load(search, target, options, way, events);
     }
 
     /**
@@ -153,7 +164,7 @@ public final class Load {
     }
 
     private LoadChoices choices() {
-        LoadChoices.Present present = switch (settings.existing()) {
+        LoadChoices.Present present = switch (options.existing) {
             case FAIL -> LoadChoices.Present.NONE;
             case REPLACE -> LoadChoices.Present.REMOVED;
             case WIPE -> LoadChoices.Present.FLUSHED;
@@ -165,16 +176,16 @@ public final class Load {
     private LoadResult run(boolean loads) throws InterruptedException {
         LoadReport report = new LoadReport(listener, System::nanoTime);
         try (NetworkThreads threads = NetworkThreads.start();
-                ServerAccess target = ServerAccess.open(settings.target(), threads, "lockstep-target");
+                ServerAccess access = ServerAccess.open(target, threads, "lockstep-target");
                 LoadFiles files = new LoadFiles(search.find(report::warn), report)) {
             files.read();
             if (!way.salvages && !files.damage().isEmpty()) {
                 throw new OperatorNeededException(String.join(".\n", files.damage()) + ".\nThe target is unchanged. "
                         + search.advice(files.damaged()));
             }
-            return new LoadRun(settings, files, report, choices()).run(target, loads);
+            return new LoadRun(options, files, report, choices()).run(access, loads);
         } catch (OperatorNeededException e) {
-            throw SyncException.of(e);
+            throw e.forUser();
         }
     }
 }

@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.load.Pulse;
 import dev.lockstep.sync.internal.load.TargetLoad;
 import dev.lockstep.sync.internal.load.UnfinishedLoad;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
 import dev.lockstep.sync.internal.outlet.LeaseKeeper;
 import dev.lockstep.sync.internal.outlet.ReplicaWait;
@@ -37,27 +38,23 @@ final class LoadRun {
             "The target's own keys were not written, and it may have got some of the missing ones."
                     + " Load it again with --existing keep";
 
-    private final SyncSettings settings;
+    private final CopyOptions options;
     private final LoadFiles files;
     private final LoadReport report;
     private final LoadChoices choices;
     private boolean changed;
 
-    LoadRun(SyncSettings settings, LoadFiles files, LoadReport report, LoadChoices choices) {
+    LoadRun(CopyOptions options, LoadFiles files, LoadReport report, LoadChoices choices) {
         this.choices = choices;
-        this.settings = settings;
+        this.options = options;
         this.files = files;
         this.report = report;
     }
 
     LoadResult run(ServerAccess target, boolean loads) throws InterruptedException {
 
-        CopyContext context = new CopyContext(
-                target,
-                settings.ownership(),
-                System::nanoTime,
-                System::currentTimeMillis,
-                settings.options(System::nanoTime, report::warn));
+        CopyContext context =
+                new CopyContext(target, "files", options, report::warn, System::nanoTime, System::currentTimeMillis);
         try (LeaseKeeper keeper = LeaseKeeper.start(context)) {
             TargetLoad load = new TargetLoad(context, files.servers(), choices);
             UnfinishedLoad unfinished;
@@ -93,7 +90,7 @@ final class LoadRun {
     }
 
     private String partial() {
-        return settings.existing() == Existing.KEEP ? PARTLY_ADDED : PARTIAL;
+        return options.existing == Existing.KEEP ? PARTLY_ADDED : PARTIAL;
     }
 
     /** Removes the keys that a failed load has written for itself. */
@@ -116,11 +113,11 @@ final class LoadRun {
             TargetLoad load, TargetNodes primaries, UnfinishedLoad unfinished, CopyContext context, LeaseKeeper keeper)
             throws RetryLaterException, InterruptedException {
         context.ownership().register().join(primaries.records().connection());
-        if (settings.existing() == Existing.FAIL) {
+        if (options.existing == Existing.FAIL) {
             new ExistingKeys(primaries, context)
                     .requireNone("the files have not", ". --existing keep adds only the keys that are missing");
         }
-        if (settings.existing() == Existing.KEEP) {
+        if (options.existing == Existing.KEEP) {
             unfinished.checkForKeep();
         }
         report.begin(LoadListener.Phase.CHECK, files.bytes());
@@ -130,7 +127,7 @@ final class LoadRun {
         } finally {
             Reference.reachabilityFence(reserve);
         }
-        if (settings.existing() == Existing.WIPE) {
+        if (options.existing == Existing.WIPE) {
             new ExistingKeys(primaries, context).warnOfWipe();
         }
         return TargetLoad.keys(primaries) - (unfinished.wasThere() ? 3 : 2);
@@ -143,19 +140,18 @@ final class LoadRun {
                 report.begin(LoadListener.Phase.LOAD, files.bytes());
                 changed = true;
                 new TargetStore(primaries).forgetCopy(); // a stopped copy must not resume on other data
-                if (settings.existing() == Existing.WIPE) {
+                if (options.existing == Existing.WIPE) {
                     new ExistingKeys(primaries, context).wipe();
-                } else if (settings.existing() == Existing.REPLACE
-                        || (attempt > 1 && settings.existing() != Existing.KEEP)) {
+                } else if (options.existing == Existing.REPLACE || (attempt > 1 && options.existing != Existing.KEEP)) {
                     new ExistingKeys(primaries, context).remove();
                 }
-                if (settings.existing() != Existing.KEEP) {
+                if (options.existing != Existing.KEEP) {
                     unfinished.begin(primaries);
                 }
                 long expired = load.load(primaries, pulse(primaries, keeper));
                 awaitReplicas(primaries, context);
                 keeper.throwFailure();
-                if (settings.existing() != Existing.KEEP) {
+                if (options.existing != Existing.KEEP) {
                     unfinished.end(primaries);
                 }
                 return files.result(expired, leave(primaries, keeper));

@@ -1,5 +1,7 @@
 package dev.lockstep.sync;
 
+import static dev.lockstep.sync.SourceChecks.mib;
+
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.Selection;
@@ -86,10 +88,6 @@ final class PreflightChecks {
 
     static String number(long number) {
         return String.format(Locale.ROOT, "%,d", number);
-    }
-
-    static String mib(long bytes) {
-        return bytes < 10 * MIB ? number(bytes / 1024) + " KiB" : number(bytes / MIB) + " MiB";
     }
 
     /** Counts the keys in the databases that are copied. */
@@ -321,11 +319,11 @@ final class PreflightChecks {
                 || selection.map().renames()
                 || selection.own().isNamed();
         if (seen.held().copy()) {
-            String objection = TargetPreparation.objection(seen.held().selection(), selection);
+            Finding objection = SelectionCheck.objection(seen.held().selection(), selection);
             if (objection == null) {
                 ok("The target holds this copy already, and sync continues it");
             } else {
-                fail(objection, TargetPreparation.advice(selection));
+                findings.add(objection);
             }
         } else if (there > 0) {
             switch (existing) {

@@ -5,7 +5,9 @@ import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.keywise.News;
+import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
+import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
@@ -42,13 +44,13 @@ final class PreflightRun {
         "databases", "proto-max-bulk-len", "min-replicas-to-write", "stop-writes-on-bgsave-error"
     };
 
-    private final SyncSettings settings;
+    private final CopyOptions options;
     private final ServerAccess source;
     private final ServerAccess target;
     private final LongSupplier wallClock;
 
-    PreflightRun(SyncSettings settings, ServerAccess source, ServerAccess target, LongSupplier wallClock) {
-        this.settings = settings;
+    PreflightRun(ServerAccess source, ServerAccess target, CopyOptions options, LongSupplier wallClock) {
+        this.options = options;
         this.source = source;
         this.target = target;
         this.wallClock = wallClock;
@@ -74,11 +76,11 @@ final class PreflightRun {
     }
 
     private OwnKeys own() {
-        return settings.selection().own();
+        return options.selection.own();
     }
 
     private PsyncName psync() {
-        return new PsyncName(settings.psyncCommand());
+        return new PsyncName(options.psyncCommand);
     }
 
     /**
@@ -98,7 +100,7 @@ final class PreflightRun {
             List<ServerFacts> targets = target.askEach(target.primaries(), server -> server.facts("databases"));
             List<Finding> fatal = PreflightChecks.fatal(
                     new DeploymentFacts(sources, targets, target.isSharded(), DeploymentFacts.Held.NOTHING, null, -1),
-                    settings.selection());
+                    options.selection);
             if (!fatal.isEmpty()) {
                 throw new SyncException(fatal.get(0).toString());
             }
@@ -148,8 +150,8 @@ final class PreflightRun {
             long rate = way.isKeywise() ? -1 : rate(primaries, sources);
             List<Finding> findings = new ArrayList<>(PreflightChecks.all(
                     new DeploymentFacts(sources, targets, target.isSharded(), held, owner, rate),
-                    settings.selection(),
-                    settings.existing(),
+                    options.selection,
+                    options.existing,
                     way.isKeywise()));
             if (way.isKeywise()) {
                 findings.add(way.warning(News.offeredBy(source, primaries)));
@@ -159,28 +161,30 @@ final class PreflightRun {
                 findings.addAll(sourceMemory(sources));
                 sources.forEach(server -> SourceChecks.snapshot(server).ifPresent(findings::add));
             }
-            if (!settings.acceptsLoss() && (lost || (held.copy() && !way.isKeywise()))) {
-                SourceChecks.loss(sources, memory.lanes(), lost).ifPresent(findings::add);
+            if (!options.acceptsLoss && (lost || (held.copy() && !way.isKeywise()))) {
+                SourceChecks.loss(
+                                sources,
+                                memory.lanes().stream()
+                                        .map(ShardRecord::history)
+                                        .toList(),
+                                lost)
+                        .ifPresent(findings::add);
             }
-            String circle = here.circleWith(there, settings.selection());
+            String circle = here.circleWith(there, options.selection);
             if (circle != null) {
                 findings.add(new Finding(Weight.FAILS, circle, ""));
             }
-            findings.addAll(there.sharing(settings.selection()));
+            findings.addAll(there.sharing(options.selection));
             // The keys of a shared target may all belong to other copies.
-            if (!own().isNamed()
-                    && !settings.replacesByNothing()
-                    && !held.copy()
-                    && isEmpty(sources)
-                    && !isEmpty(targets)) {
+            if (!own().isNamed() && !options.emptiesTarget && !held.copy() && isEmpty(sources) && !isEmpty(targets)) {
                 findings.add(new Finding(
                         Weight.FAILS,
                         "The source holds no key, but the target does: nothing will be removed, and the copy waits until the"
                                 + " source has one",
                         "Did you swap source and target? To have the target emptied, choose --existing replace"));
             }
-            findings.addAll(MappingChecks.of(source, settings.selection(), way));
-            findings.addAll(ValueChecks.of(settings, source, target));
+            findings.addAll(MappingChecks.of(source, options.selection, way));
+            findings.addAll(ValueChecks.of(options, source, target));
             findings.addAll(way.isKeywise() ? List.of() : spool(sources));
             return new Preflight(findings);
         } catch (RetryLaterException e) {
@@ -229,12 +233,12 @@ final class PreflightRun {
 
     /** @throws SyncException if a mapping would turn two keys of the source into one */
     void checkMapping(PsyncOffer offer) throws InterruptedException {
-        if (settings.selection().map().isNone()) {
+        if (options.selection.map().isNone()) {
             return;
         }
         try {
             List<Finding> obstacles = new Preflight(
-                            MappingChecks.of(source, settings.selection(), way(offer, CopyRecord.NOTHING)))
+                            MappingChecks.of(source, options.selection, way(offer, CopyRecord.NOTHING)))
                     .obstacles();
             if (!obstacles.isEmpty()) {
                 throw new SyncException(obstacles.get(0).toString());
@@ -249,8 +253,8 @@ final class PreflightRun {
         try {
             KnownDeployment here = KnownDeployment.look(source, OwnKeys.UNNAMED);
             KnownDeployment there = KnownDeployment.look(target, own());
-            String circle = here.circleWith(there, settings.selection());
-            String objection = circle != null ? circle : there.listed().objection(settings.selection());
+            String circle = here.circleWith(there, options.selection);
+            String objection = circle != null ? circle : there.listed().objection(options.selection);
             if (objection != null) {
                 throw new SyncException(objection);
             }
@@ -262,7 +266,7 @@ final class PreflightRun {
 
     private List<Finding> sourceMemory(List<ServerFacts> sources) {
         return sources.stream()
-                .flatMap(server -> SourceChecks.memory(server, settings.ignoresSourceMemory()).stream())
+                .flatMap(server -> SourceChecks.memory(server, options.ignoresSourceMemory).stream())
                 .toList();
     }
 
@@ -305,7 +309,8 @@ final class PreflightRun {
     }
 
     private List<Finding> spool(List<ServerFacts> sources) {
-        Path folder = settings.folder().toAbsolutePath();
+        Path folder =
+                options.spoolFolder(source.deployment(), target.deployment()).toAbsolutePath();
         Path there = folder;
         while (there != null && !Files.exists(there)) {
             there = there.getParent();
@@ -337,11 +342,11 @@ final class PreflightRun {
         } catch (IOException e) {
             findings.add(new Finding(Weight.WARNING, "The room for the spool is not known: " + e.getMessage(), ""));
         }
-        if (largest > settings.spoolBytes()) {
+        if (largest > options.spoolBytes) {
             findings.add(new Finding(
                     Weight.WARNING,
                     "A shard of the source has " + (largest >> 20) + " MiB of data in memory, and its spool may take "
-                            + (settings.spoolBytes() >> 20) + " MiB: its snapshot may not fit",
+                            + (options.spoolBytes >> 20) + " MiB: its snapshot may not fit",
                     "Give more with --spool-size"));
         }
         return findings.isEmpty() ? List.of(new Finding(Weight.OK, "The spool " + folder + " has room", "")) : findings;

@@ -1,8 +1,8 @@
 package dev.lockstep.sync;
 
+import dev.lockstep.sync.internal.server.Shards;
 import dev.lockstep.sync.internal.shard.ShardArrival;
 import dev.lockstep.sync.internal.shard.ShardCopy;
-import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
 import java.util.List;
@@ -36,16 +36,14 @@ record ReplicaLane(
 
     private SyncProgress.Lane now() {
         // Right after a start no stream has arrived, so only the primary's offset shows the lag.
-        Position written = written();
+        Position written = Shards.position(current.get());
         boolean isOfOtherHistory = written != null && !written.history().equals(arrival.history());
-        SyncProgress.Lane now = tracker.now(written == null || isOfOtherHistory ? 0 : written.offset());
-        String missing = missing(arrival, now.phase());
-        SyncProgress.Lane told = now.trouble().isEmpty() && !missing.isEmpty() ? now.troubled(missing) : now;
-        return isOfOtherHistory
-                        && now.phase() == SyncProgress.Phase.LIVE
-                        && told.trouble().isEmpty()
-                ? told.troubled("the source has begun another history")
-                : told;
+        synchronized (tracker) {
+            tracker.sourceIsAt(written == null || isOfOtherHistory ? 0 : written.offset());
+            String missing = missing(arrival, tracker.phase());
+            boolean isLeftBehind = isOfOtherHistory && tracker.phase() == SyncProgress.Phase.LIVE && missing.isEmpty();
+            return tracker.now(isLeftBehind ? "the source has begun another history" : missing);
+        }
     }
 
     /** Why the data for this phase does not arrive; empty if it does. */
@@ -57,12 +55,6 @@ record ReplicaLane(
             case CATCH_UP, LIVE ->
                 arrival.isStreaming() ? "" : "no stream from the source" + (trouble.isEmpty() ? "" : ": " + trouble);
         };
-    }
-
-    private @Nullable Position written() {
-        Shard now = current.get();
-        Node primary = now == null ? null : now.primary();
-        return primary == null ? null : primary.position();
     }
 
     @Override

@@ -109,7 +109,7 @@ public final class Restore {
                 BackupFolder backup = BackupFolder.open(folder);
                 return new Restore(backup, new MomentChoice(backup, salvages).make(choice));
             } catch (OperatorNeededException e) {
-                throw SyncException.of(e);
+                throw e.forUser();
             }
         }
     }
@@ -193,7 +193,7 @@ public final class Restore {
                     .map(shard -> new ServerFolder(folder.resolve(shard.name()), SlotRange.text(shard.slots())))
                     .toList();
         } catch (OperatorNeededException e) {
-            throw SyncException.of(e);
+            throw e.forUser();
         }
     }
 }

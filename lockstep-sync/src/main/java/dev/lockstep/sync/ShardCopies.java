@@ -11,6 +11,7 @@ import dev.lockstep.sync.internal.shard.ShardCopy;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.source.SourceReader;
 import dev.lockstep.sync.internal.spool.Spool;
+import dev.lockstep.sync.internal.spool.SpoolLimits;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Shard;
@@ -36,22 +37,25 @@ import org.jspecify.annotations.Nullable;
  */
 final class ShardCopies implements AutoCloseable {
 
-    private final SyncSettings settings;
+    private final CopyEvents events;
     private final CopyContext context;
     private final ServerAccess source;
     private final Arrivals arrivals;
+    private final Path spoolFolder;
 
     private final List<Lane> all = new CopyOnWriteArrayList<>();
     private volatile Custody custody = new Custody();
     private volatile long formerSetbacks;
     private volatile @Nullable KeywiseLane keywise;
 
-    ShardCopies(SyncSettings settings, CopyContext context, ServerAccess source) {
-        this.settings = settings;
+    ShardCopies(ServerAccess source, CopyContext context, CopyEvents events) {
+        this.events = events;
         this.context = context;
         this.source = source;
+        this.spoolFolder = context.options()
+                .spoolFolder(source.deployment(), context.target().deployment());
 
-        this.arrivals = new Arrivals(source, settings.psyncCommand(), context.wallClock());
+        this.arrivals = new Arrivals(source, context.options().psyncCommand, context.wallClock());
     }
 
     /** The shards of the source as they are now. Some may have no slots yet. */
@@ -73,13 +77,7 @@ final class ShardCopies implements AutoCloseable {
 
     /** Starts the copy key by key, instead of {@link #resume}. */
     void beginKeywise(CopyWay way) {
-        KeywiseLane lane = new KeywiseLane(
-                way,
-                source,
-                context,
-                settings.options(context::now).throttle(),
-                settings.checkEvery(),
-                settings.listener());
+        KeywiseLane lane = new KeywiseLane(way, source, context, events);
         keywise = lane;
         all.add(lane);
         lane.thread().start();
@@ -106,7 +104,25 @@ final class ShardCopies implements AutoCloseable {
             return lane.inStep(bound);
         }
         Map<String, Long> goals = new HashMap<>();
-        return () -> new SyncProgress(Duration.ZERO, progress()).reaches(goals);
+        return () -> reaches(progress(), goals);
+    }
+
+    /**
+     * Whether the target follows every source shard, and holds what the source had written when that was first true.
+     *
+     * @param goals those offsets by shard, which the caller keeps between calls
+     */
+    private static boolean reaches(List<SyncProgress.Lane> lanes, Map<String, Long> goals) {
+        boolean all = !lanes.isEmpty();
+        for (SyncProgress.Lane lane : lanes) {
+            if (lane.phase() == SyncProgress.Phase.LIVE && lane.trouble().isEmpty()) {
+                all &= lane.applied() >= goals.computeIfAbsent(lane.shard(), first -> lane.written());
+            } else {
+                goals.remove(lane.shard());
+                all = false;
+            }
+        }
+        return all;
     }
 
     /**
@@ -121,7 +137,7 @@ final class ShardCopies implements AutoCloseable {
         } catch (RetryLaterException e) {
             throw new SyncException("The source's writes could not be counted: " + e.getMessage() + ". Try again", e);
         } catch (OperatorNeededException e) {
-            throw SyncException.of(e);
+            throw e.forUser();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new SyncException("Interrupted while the source's writes were counted", e);
@@ -196,8 +212,9 @@ final class ShardCopies implements AutoCloseable {
 
     /** Starts the copy of a shard, whose record in the target has this number. */
     private void begin(int number, Shard shard) {
-        ShardProgress progress = new ShardProgress(shard.name(), context::now, settings.listener());
-        ShardArrival arrival = arrivals.open(shard.name(), spool(number), settings.spoolBytes());
+        ShardProgress progress = new ShardProgress(shard.name(), context::now, events);
+        Spool spool = Spool.open(spoolFolder.resolve("shard-" + number), SpoolLimits.of(context.options().spoolBytes));
+        ShardArrival arrival = new ShardArrival(spool, listener -> arrivals.of(shard.name(), spool, listener));
         SourceReader reader = new SourceReader(shard.name(), nodes());
         Custody own = custody;
         ShardCopy copy = new ShardCopy(
@@ -224,8 +241,7 @@ final class ShardCopies implements AutoCloseable {
                 all.stream().flatMap(lane -> lane.progress().stream()).toList());
         for (Shard shard : shards()) {
             if (!shard.slots().isEmpty() && !has(shard)) {
-                told.add(new ShardProgress(shard.name(), context::now, SyncListener.NONE)
-                        .now()); // it is about to be copied
+                told.add(new ShardProgress(shard.name(), context::now, events).now()); // it is about to be copied
             }
         }
         return told;
@@ -258,16 +274,12 @@ final class ShardCopies implements AutoCloseable {
     /** Removes all spools. No lane may be running. */
     void clearSpools() {
         try {
-            if (Files.isDirectory(settings.folder())) {
-                Spool.remove(settings.folder());
+            if (Files.isDirectory(spoolFolder)) {
+                Spool.remove(spoolFolder);
             }
         } catch (IOException e) {
-            throw new SyncException("The spools in " + settings.folder() + " cannot be removed: " + e, e);
+            throw new SyncException("The spools in " + spoolFolder + " cannot be removed: " + e, e);
         }
-    }
-
-    private Path spool(int number) {
-        return settings.folder().resolve("shard-" + number);
     }
 
     /** Reports for every lane why it does not advance. */
@@ -285,7 +297,7 @@ final class ShardCopies implements AutoCloseable {
         boolean interrupted = false;
         for (Lane lane : all) {
             try {
-                lane.thread().join(settings.target().timeout().toMillis());
+                lane.thread().join(context.patience().toMillis());
                 if (lane.thread().isAlive()) {
                     lane.thread().interrupt();
                     lane.thread().join(1_000);

@@ -2,48 +2,60 @@ package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.shard.CopyProgress;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.util.ArrayDeque;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** The current progress of one source shard's copy. The copy's thread writes it, and any thread may read it. */
 final class ShardProgress implements CopyProgress {
 
-    private static final Logger LOG = LoggerFactory.getLogger(ShardProgress.class);
     private static final long SAMPLE_EVERY = 50_000_000;
+    private static final long MILLI = 1_000_000;
 
     /** The end of the received stream at one time. */
     private record Sample(long at, long end) {}
 
     private final String shard;
     private final LongSupplier clock;
-    private final SyncListener listener;
+    private final CopyEvents events;
     private final ArrayDeque<Sample> samples = new ArrayDeque<>();
-    private SyncProgress.Lane now;
-    private String hindrance = "";
-    private long unitsBefore;
-    private long latestUnits;
-    private long setbacks;
-    private boolean emptyTold;
+
+    // The figures of SyncProgress.Lane.
+    private SyncProgress.Phase phase = SyncProgress.Phase.CONNECTING;
+    private long snapshotBytes;
+    private long snapshotTotal = -1;
+    private long keys;
+    private long applied;
+    private long written;
+    private long units;
+    private long lagMillis;
+    private String trouble = "";
+
+    /** The offset of the source's primary, which may be past what has arrived. */
+    private long sourceOffset;
 
     /** Since when the target lacks something; null if it lacks nothing. The lag must grow while the copy's thread is blocked too. */
     private @Nullable Long behindSince;
 
+    /** The trouble that the listener last heard of, until the copy advances again. */
+    private String reportedTrouble = "";
+
+    private boolean reportedEmptySource;
+    private long unitsOfSession;
+    private long setbacks;
     private @Nullable RuntimeException failure;
 
     /** @param clock monotonic nanoseconds */
-    ShardProgress(String shard, LongSupplier clock, SyncListener listener) {
+    ShardProgress(String shard, LongSupplier clock, CopyEvents events) {
         this.shard = shard;
         this.clock = clock;
-        this.listener = listener;
-        this.now = new SyncProgress.Lane(shard, SyncProgress.Phase.CONNECTING, 0, -1, 0, 0, 0, 0, 0, "");
+        this.events = events;
     }
 
     @Override
-    public void phase(ShardRecord.Phase phase) {
-        SyncProgress.Phase told = switch (phase) {
+    public void phase(ShardRecord.Phase recorded) {
+        SyncProgress.Phase next = switch (recorded) {
             case COPY -> SyncProgress.Phase.FULL_COPY;
             case CATCH_UP, BEHIND -> SyncProgress.Phase.CATCH_UP;
             case LIVE -> SyncProgress.Phase.LIVE;
@@ -51,80 +63,102 @@ final class ShardProgress implements CopyProgress {
         };
         boolean changed;
         synchronized (this) {
-            changed = told != now.phase();
-            now = now.in(told);
-            emptyTold = false;
+            changed = next != phase;
+            phase = next;
+            trouble = "";
+            reportedEmptySource = false;
         }
         if (changed) {
-            tell(() -> listener.phase(shard, told));
+            events.send(listener -> listener.phase(shard, next));
         }
     }
 
-    private void tell(Runnable news) {
-        try {
-            news.run();
-        } catch (RuntimeException e) {
-            LOG.warn("A listener failed", e);
-        }
+    /** So many bytes and keys of the snapshot are copied. */
+    @Override
+    public synchronized void snapshot(long bytes, long total, long copiedKeys) {
+        snapshotBytes = bytes;
+        snapshotTotal = total;
+        keys = copiedKeys;
+        trouble = "";
     }
 
+    /**
+     * The stream has arrived up to {@code end}, and is applied up to {@code frontier}.
+     *
+     * @param held the offset up to which the target holds everything; less than the frontier while keys are in doubt
+     * @param sessionUnits how many units this session has applied
+     * @return for how long the target has lacked something, in milliseconds
+     */
     @Override
-    public synchronized void snapshot(long done, long total, long keys) {
-        now = now.copied(done, total, keys);
-    }
-
-    @Override
-    public synchronized long stream(long held, long applied, long end, long units) {
-        long time = clock.getAsLong();
+    public synchronized long stream(long held, long frontier, long end, long sessionUnits) {
+        long now = clock.getAsLong();
         if (samples.isEmpty()
-                || (time - samples.peekLast().at() >= SAMPLE_EVERY
+                || (now - samples.peekLast().at() >= SAMPLE_EVERY
                         && end > samples.peekLast().end())) {
-            samples.add(new Sample(time, end));
+            samples.add(new Sample(now, end));
         }
-        while (!samples.isEmpty() && samples.peek().end() <= applied) {
+        while (!samples.isEmpty() && samples.peek().end() <= frontier) {
             samples.remove();
         }
         long lagNanos =
-                applied >= end || samples.isEmpty() ? 0 : time - samples.peek().at();
-        behindSince = applied >= end ? null : (Long) (time - lagNanos);
-        hindrance = held > now.applied() ? "" : hindrance;
-        unitsBefore += units < latestUnits ? latestUnits : 0; // a new session counts from 0
-        latestUnits = units;
-        now = now.applied(held, end, unitsBefore + units, lagNanos / 1_000_000);
-        return now.lagMillis();
+                frontier >= end || samples.isEmpty() ? 0 : now - samples.peek().at();
+        reportedTrouble = held > applied ? "" : reportedTrouble;
+        units += sessionUnits < unitsOfSession
+                ? sessionUnits
+                : sessionUnits - unitsOfSession; // a new session counts from 0
+        unitsOfSession = sessionUnits;
+        advance(held, end, lagNanos, now);
+        return lagMillis;
     }
 
     /** As {@link #stream}, for a copy key by key, whose offsets count the bytes of the names of changed keys. */
-    synchronized void marks(long done, long told, long changes, long lagMillis) {
-        hindrance = now.phase() == SyncProgress.Phase.LIVE ? "" : hindrance;
-        behindSince = lagMillis == 0 ? null : (Long) (clock.getAsLong() - lagMillis * 1_000_000);
-        now = now.applied(done, told, changes, lagMillis);
+    synchronized void marks(long done, long all, long changes, long waitedMillis) {
+        reportedTrouble = phase == SyncProgress.Phase.LIVE ? "" : reportedTrouble;
+        units = changes;
+        advance(done, all, waitedMillis * MILLI, clock.getAsLong());
     }
 
+    private void advance(long held, long end, long lagNanos, long now) {
+        applied = held;
+        written = end;
+        lagMillis = lagNanos / MILLI;
+        behindSince = held >= end && lagNanos == 0 ? null : (Long) (now - lagNanos);
+        trouble = "";
+    }
+
+    /** The source's primary has written up to this offset; 0 if that is not known. It counts only for a live copy. */
+    synchronized void sourceIsAt(long offset) {
+        sourceOffset = offset;
+        if (behindSince == null && phase == SyncProgress.Phase.LIVE && offset > applied) {
+            behindSince = clock.getAsLong();
+        }
+    }
+
+    /** Reports a failure that may pass. */
     @Override
     public void setback(String why) {
         boolean changed;
         synchronized (this) {
-            changed = !why.equals(hindrance);
-            hindrance = why;
+            changed = !why.equals(reportedTrouble);
+            reportedTrouble = why;
+            trouble = why;
             setbacks++;
-            now = now.troubled(why);
         }
         if (changed) {
-            tell(() -> listener.hindered(shard, why));
+            events.send(listener -> listener.hindered(shard, why));
         }
     }
 
-    /** Calls the listener once, until the copy next reports a phase. */
+    /** The source holds no key, though the target does. The listener hears of that once, until the copy next reports a phase. */
     @Override
     public void sourceIsEmpty() {
         boolean isNew;
         synchronized (this) {
-            isNew = !emptyTold;
-            emptyTold = true;
+            isNew = !reportedEmptySource;
+            reportedEmptySource = true;
         }
         if (isNew) {
-            tell(() -> listener.sourceIsEmpty(shard));
+            events.send(listener -> listener.sourceIsEmpty(shard));
         }
     }
 
@@ -133,19 +167,20 @@ final class ShardProgress implements CopyProgress {
         return setbacks;
     }
 
+    /** How much has been applied so far, of the snapshot and of the stream. */
     @Override
     public synchronized long applied() {
-        return now.applied() + now.snapshotBytes();
+        return applied + snapshotBytes;
     }
 
     @Override
     public void ended(@Nullable RuntimeException why) {
-        RuntimeException seen = SyncException.seen(why);
+        RuntimeException seen = why == null ? null : OperatorNeededException.forUser(why);
         synchronized (this) {
             failure = seen;
         }
         if (seen != null) {
-            tell(() -> listener.ended(shard, seen));
+            events.send(listener -> listener.ended(shard, seen));
         }
     }
 
@@ -154,25 +189,30 @@ final class ShardProgress implements CopyProgress {
     }
 
     SyncProgress.Lane now() {
-        return now(0);
+        return now("");
     }
 
-    /** @param seenAtSource the offset of the source's primary, which may be past what has arrived; it counts for a live copy */
-    synchronized SyncProgress.Lane now(long seenAtSource) {
-        boolean live = now.phase() == SyncProgress.Phase.LIVE;
-        if (!live && now.phase() != SyncProgress.Phase.CATCH_UP) {
-            return now;
-        }
-        long time = clock.getAsLong();
-        long written = Math.max(now.written(), live ? seenAtSource : 0);
-        if (behindSince == null && written > now.applied()) {
-            behindSince = time;
-        }
-        return now.behind(written, behindSince == null ? 0 : (time - behindSince) / 1_000_000);
+    /** @param otherTrouble is shown unless the copy has reported a trouble itself */
+    synchronized SyncProgress.Lane now(String otherTrouble) {
+        long lag = switch (phase) {
+            case CONNECTING, FULL_COPY -> lagMillis;
+            case CATCH_UP, LIVE -> behindSince == null ? 0 : (clock.getAsLong() - behindSince) / MILLI;
+        };
+        long end = phase == SyncProgress.Phase.LIVE ? Math.max(written, sourceOffset) : written;
+        return new SyncProgress.Lane(
+                shard,
+                phase,
+                snapshotBytes,
+                snapshotTotal,
+                keys,
+                applied,
+                end,
+                units,
+                lag,
+                trouble.isEmpty() ? otherTrouble : trouble);
     }
 
-    @Override
-    public String toString() {
-        return shard;
+    synchronized SyncProgress.Phase phase() {
+        return phase;
     }
 }

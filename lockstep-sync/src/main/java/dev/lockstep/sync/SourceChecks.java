@@ -1,13 +1,11 @@
 package dev.lockstep.sync;
 
-import static dev.lockstep.sync.PreflightChecks.mib;
-
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
-import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.topology.internal.Keyspace;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 
 /** Finds what a copy would do to a primary of the source, and what it needs from it. Pure functions. */
@@ -80,13 +78,14 @@ final class SourceChecks {
     /**
      * Finds a primary whose history the target's copy does not know. Only a full copy can count which keys it lacks.
      *
+     * @param known the histories in the target's records
      * @param found whether an earlier run has counted them, and refused
      */
-    static Optional<Finding> loss(List<ServerFacts> servers, List<ShardRecord> copied, boolean found) {
-        if (copied.isEmpty() && !found) {
+    static Optional<Finding> loss(List<ServerFacts> servers, List<String> known, boolean found) {
+        if (known.isEmpty() && !found) {
             return Optional.empty();
         }
-        List<String> known = copied.stream().map(ShardRecord::history).toList();
+
         String advice = "To make the target equal to the source in any case, add --accept-loss";
         return servers.stream()
                 .filter(server -> known.stream()
@@ -114,5 +113,12 @@ final class SourceChecks {
                         + " of the source could not save its last snapshot (rdb_last_bgsave_status:err), and a full copy needs one",
                 "Its log says why. Give its folder (CONFIG GET dir) room and write access and run BGSAVE, or set "
                         + DISKLESS + " to yes"));
+    }
+
+    /** An amount of memory, as text for the user. */
+    static String mib(long bytes) {
+        return bytes < 10 << 20
+                ? String.format(Locale.ROOT, "%,d KiB", bytes / 1024)
+                : String.format(Locale.ROOT, "%,d MiB", bytes / (1 << 20));
     }
 }

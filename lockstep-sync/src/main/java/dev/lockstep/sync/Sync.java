@@ -80,22 +80,24 @@ public final class Sync implements AutoCloseable {
         this.source = opened(ServerAccess.open(settings.source(), threads, "lockstep-source"), ServerAccess::close);
         ServerAccess target =
                 opened(ServerAccess.open(settings.target(), threads, "lockstep-target"), ServerAccess::close);
-        PreflightRun checks = new PreflightRun(settings, source, target, System::currentTimeMillis);
+        PreflightRun checks = new PreflightRun(source, target, settings.options(), System::currentTimeMillis);
         PsyncOffer offer = checks.offer();
         checks.require(offer);
+        CopyEvents events = new CopyEvents(settings.options().listener);
         this.context = new CopyContext(
                 target,
-                settings.ownership(),
+                settings.source().toString(),
+                settings.options(),
+                events::leftOut,
                 System::nanoTime,
-                System::currentTimeMillis,
-                settings.options(System::nanoTime));
+                System::currentTimeMillis);
         KnownDeployment known = checks.checkOtherCopies();
         this.keeper = opened(LeaseKeeper.start(context), LeaseKeeper::close);
         if (keeper.memory().lanes().isEmpty()
                 || !known.isSourceOf(keeper.memory())) { // a copy that resumes checks each write
             checks.checkMapping(offer);
         }
-        TargetPreparation preparation = new TargetPreparation(context, settings, known);
+        TargetPreparation preparation = new TargetPreparation(context, events, known);
         CopyRecord memory = preparation.prepare(keeper.memory());
         try {
             // A copy in the other direction may have begun at the same time.
@@ -104,7 +106,7 @@ public final class Sync implements AutoCloseable {
             preparation.undo(memory);
             throw e;
         }
-        this.lanes = opened(new ShardCopies(settings, context, source), ShardCopies::close);
+        this.lanes = opened(new ShardCopies(source, context, events), ShardCopies::close);
         CopyWay way = checks.way(offer, memory);
         if (way.isKeywise()) {
             lanes.beginKeywise(way);
@@ -141,9 +143,9 @@ public final class Sync implements AutoCloseable {
         try (NetworkThreads threads = NetworkThreads.start();
                 ServerAccess source = ServerAccess.open(settings.source(), threads, "lockstep-source");
                 ServerAccess target = ServerAccess.open(settings.target(), threads, "lockstep-target")) {
-            return new PreflightRun(settings, source, target, System::currentTimeMillis).run();
+            return new PreflightRun(source, target, settings.options(), System::currentTimeMillis).run();
         } catch (OperatorNeededException e) {
-            throw SyncException.of(e);
+            throw e.forUser();
         }
     }
 
@@ -219,7 +221,7 @@ public final class Sync implements AutoCloseable {
                 endLanes();
             }
         };
-        SourcePause pause = new SourcePause(source, !settings.writesAreStopped(), System::nanoTime);
+        SourcePause pause = new SourcePause(source, !settings.options().writesStopped, System::nanoTime);
         CutOverRun run = new CutOverRun(lanes, keeper, context, copy, pause, told);
         boolean done = false;
         try (pause) {
@@ -227,7 +229,7 @@ public final class Sync implements AutoCloseable {
             done = end.done();
             return end;
         } catch (OperatorNeededException e) {
-            throw SyncException.of(e);
+            throw e.forUser();
         } finally {
             if (done) {
                 closers.push(run::close);
@@ -245,7 +247,7 @@ public final class Sync implements AutoCloseable {
                 watch.throwFailure();
             }
         } catch (OperatorNeededException e) {
-            throw SyncException.of(e);
+            throw e.forUser();
         }
     }
 

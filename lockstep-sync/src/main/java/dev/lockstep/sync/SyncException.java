@@ -3,7 +3,6 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SourceLostDataException;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** A copy or a comparison cannot continue. The message says what was seen, what was expected and what to do next. */
@@ -18,12 +17,9 @@ public final class SyncException extends RuntimeException {
     }
 
     public SyncException(String message, @Nullable Throwable cause) {
-        this(message, cause, cause instanceof SyncException earlier && earlier.sourceLostData);
-    }
-
-    private SyncException(String message, @Nullable Throwable cause, boolean sourceLostData) {
         super(message, cause);
-        this.sourceLostData = sourceLostData;
+        this.sourceLostData = cause instanceof SourceLostDataException
+                || (cause instanceof SyncException earlier && earlier.sourceLostData);
     }
 
     /** Whether the copy refuses to go on because its source has lost its data. {@link SyncSettings#acceptLoss} lets it go on. */
@@ -41,24 +37,10 @@ public final class SyncException extends RuntimeException {
 
     /** The failure of a start, as users see it. */
     static RuntimeException atStart(RuntimeException failure) {
-        RuntimeException seen = Objects.requireNonNull(seen(failure));
+        RuntimeException seen = OperatorNeededException.forUser(failure);
         if (seen instanceof SyncException own) {
             own.serverWasNotReady = own.getCause() instanceof RetryLaterException;
         }
-        return seen;
-    }
-
-    /** The failure as users see it; null if there is none. */
-    static @Nullable RuntimeException seen(@Nullable RuntimeException failure) {
-        return failure instanceof OperatorNeededException obstacle ? of(obstacle) : failure;
-    }
-
-    static SyncException of(OperatorNeededException obstacle) {
-        SyncException seen = new SyncException(
-                String.valueOf(obstacle.getMessage()),
-                obstacle.getCause(),
-                obstacle instanceof SourceLostDataException);
-        seen.setStackTrace(obstacle.getStackTrace());
         return seen;
     }
 }

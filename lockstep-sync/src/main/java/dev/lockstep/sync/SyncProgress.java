@@ -2,7 +2,6 @@ package dev.lockstep.sync;
 
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 
 /**
  * The progress of a copy at one moment. Immutable.
@@ -65,44 +64,6 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
         boolean isInStep() {
             return phase == Phase.LIVE && lagBytes() == 0 && trouble.isEmpty();
         }
-
-        Lane behind(long end, long lag) {
-            return new Lane(shard, phase, snapshotBytes, snapshotTotal, keys, applied, end, units, lag, trouble);
-        }
-
-        Lane in(Phase next) {
-            return new Lane(shard, next, snapshotBytes, snapshotTotal, keys, applied, written, units, lagMillis, "");
-        }
-
-        Lane copied(long done, long total, long count) {
-            return new Lane(shard, phase, done, total, count, applied, written, units, lagMillis, "");
-        }
-
-        Lane applied(long offset, long end, long count, long lag) {
-            return new Lane(shard, phase, snapshotBytes, snapshotTotal, keys, offset, end, count, lag, "");
-        }
-
-        Lane troubled(String why) {
-            return new Lane(shard, phase, snapshotBytes, snapshotTotal, keys, applied, written, units, lagMillis, why);
-        }
-    }
-
-    /**
-     * Whether the target follows every source shard, and holds what the source had written when that was first true.
-     *
-     * @param goals those offsets by shard, which the caller keeps between calls
-     */
-    boolean reaches(Map<String, Long> goals) {
-        boolean all = !lanes.isEmpty();
-        for (Lane lane : lanes) {
-            if (lane.phase() == Phase.LIVE && lane.trouble().isEmpty()) {
-                all &= lane.applied() >= goals.computeIfAbsent(lane.shard(), first -> lane.written());
-            } else {
-                goals.remove(lane.shard());
-                all = false;
-            }
-        }
-        return all;
     }
 
     /** Whether the target follows every source shard, and holds all that the source was last seen to have written. */

@@ -5,68 +5,29 @@ import dev.lockstep.sync.internal.key.Glob;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyMap;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.CopyRegister;
-import dev.lockstep.sync.internal.outlet.Ownership;
-import dev.lockstep.sync.internal.outlet.Throttle;
+import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.rdb.Loss;
-import dev.lockstep.sync.internal.server.RateLimit;
 import dev.lockstep.topology.Deployment;
-import java.net.InetAddress;
-import java.net.UnknownHostException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
-import java.util.zip.CRC32C;
-import org.jspecify.annotations.Nullable;
 
 /** The settings of a copy: source, target, keys and limits. Immutable; every setter returns a new object. */
 public final class SyncSettings {
 
     private final Deployment source;
     private final Deployment target;
-    private final Choices choices;
+    private final CopyOptions options;
 
-    /** What the user may set. Only {@link #with} changes one, before it is shared. */
-    private static final class Choices implements Cloneable {
-        Path spool = Path.of("lockstep-spool");
-        long spoolBytes = 8L << 30;
-
-        @Nullable
-        Existing existing;
-
-        Selection selection = Selection.ALL;
-        long keysPerSecond;
-        long bytesPerSecond;
-        SyncListener listener = SyncListener.NONE;
-        boolean ignoresSourceMemory;
-        boolean acceptsLoss;
-        boolean writesStopped;
-        Set<Loss> losses = Set.of();
-        String psyncCommand = "PSYNC";
-        Duration checkEvery = Duration.ofMinutes(1);
-
-        Choices copy() {
-            try {
-                return (Choices) clone();
-            } catch (CloneNotSupportedException e) {
-                throw new AssertionError(e);
-            }
-        }
-    }
-
-    private SyncSettings(Deployment source, Deployment target, Choices choices) {
+    SyncSettings(Deployment source, Deployment target, CopyOptions options) {
         this.source = source;
         this.target = target;
-        this.choices = choices;
+        this.options = options;
     }
 
     static SyncSettings of(Deployment source, Deployment target) {
@@ -75,7 +36,7 @@ public final class SyncSettings {
                     "A URI names a database (" + source.database() + " and " + target.database()
                             + "), and a copy takes each to that of the same number; leave it out, and choose by --databases");
         }
-        return new SyncSettings(source, target, new Choices());
+        return new SyncSettings(source, target, new CopyOptions());
     }
 
     /**
@@ -99,7 +60,10 @@ public final class SyncSettings {
      * empty source does not empty the target: see {@link SyncListener#sourceIsEmpty}.
      */
     public SyncSettings existing(Existing existing) {
-        return with(next -> next.existing = existing);
+        return with(next -> {
+            next.existing = Objects.requireNonNullElse(existing, Existing.REPLACE);
+            next.emptiesTarget = existing == Existing.REPLACE || existing == Existing.WIPE;
+        });
     }
 
     /**
@@ -257,14 +221,8 @@ public final class SyncSettings {
         return with(next -> next.listener = listener);
     }
 
-    SyncListener listener() {
-        return choices.listener;
-    }
-
-    private SyncSettings with(Consumer<Choices> change) {
-        Choices next = choices.copy();
-        change.accept(next);
-        return new SyncSettings(source, target, next);
+    private SyncSettings with(Consumer<CopyOptions> change) {
+        return new SyncSettings(source, target, options.with(change));
     }
 
     /**
@@ -289,7 +247,7 @@ public final class SyncSettings {
     }
 
     private SyncSettings ofCopy() {
-        if (existing() == Existing.KEEP) {
+        if (options.existing == Existing.KEEP) {
             throw new SyncException(
                     "--existing keep is for a restore or a load of files: a copy that follows its source must"
                             + " be the only writer of its keys. Choose fail or replace, or take a backup and restore it");
@@ -301,103 +259,21 @@ public final class SyncSettings {
         return source;
     }
 
+    CopyOptions options() {
+        return options;
+    }
+
     Deployment target() {
         return target;
     }
 
-    long spoolBytes() {
-        return choices.spoolBytes;
-    }
-
-    Existing existing() {
-        return Objects.requireNonNullElse(choices.existing, Existing.REPLACE);
-    }
-
-    /** Whether an empty source may empty the target. */
-    boolean replacesByNothing() {
-        return choices.existing == Existing.REPLACE || choices.existing == Existing.WIPE;
-    }
-
-    boolean ignoresSourceMemory() {
-        return choices.ignoresSourceMemory;
-    }
-
-    boolean acceptsLoss() {
-        return choices.acceptsLoss;
-    }
-
-    boolean writesAreStopped() {
-        return choices.writesStopped;
-    }
-
-    Set<Loss> losses() {
-        return choices.losses;
-    }
-
-    String psyncCommand() {
-        return choices.psyncCommand;
-    }
-
-    /** The pause before a slow round checks the feeds of a copy key by key. Only tests shorten it. */
+    /** See {@link CopyOptions#checkEvery}. */
     SyncSettings checkEvery(Duration pause) {
         return with(next -> next.checkEvery = pause);
     }
 
-    Duration checkEvery() {
-        return choices.checkEvery;
-    }
-
     Selection selection() {
-        return choices.selection;
-    }
-
-    /** @param clock monotonic nanoseconds */
-    CopyContext.Options options(LongSupplier clock) {
-        return options(clock, new LeftOut(listener()));
-    }
-
-    CopyContext.Options options(LongSupplier clock, Consumer<String> leftOut) {
-        return new CopyContext.Options(
-                nameOf(source),
-                selection(),
-                new Throttle(new RateLimit(choices.keysPerSecond, clock), new RateLimit(choices.bytesPerSecond, clock)),
-                replacesByNothing(),
-                acceptsLoss(),
-                losses(),
-                leftOut);
-    }
-
-    /** The claim of one run to the target. */
-    Ownership ownership() {
-        return new Ownership(owner(), run(), new CopyRegister(selection(), source.toString()));
-    }
-
-    /** Describes this process in the lease and in messages. */
-    private String owner() {
-        String host;
-        try {
-            host = InetAddress.getLocalHost().getHostName();
-        } catch (UnknownHostException e) {
-            host = "unknown host";
-        }
-        return "process " + ProcessHandle.current().pid() + " on " + host;
-    }
-
-    /** A random id of one run. */
-    private static String run() {
-        return Long.toHexString(new SecureRandom().nextLong());
-    }
-
-    /** This copy's subfolder of the spool folder, so that several copies can share that. */
-    Path folder() {
-        CRC32C names = new CRC32C();
-        String copy = selection().own().isNamed() ? " " + selection().own().name() : "";
-        names.update((nameOf(source) + " " + nameOf(target) + copy).getBytes(StandardCharsets.UTF_8));
-        return choices.spool.resolve(Long.toHexString(names.getValue()));
-    }
-
-    private static String nameOf(Deployment deployment) {
-        return deployment.seeds() + " " + deployment.primaryName();
+        return options.selection;
     }
 
     @Override

@@ -1,9 +1,9 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyNotes;
 import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
+import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.CopyRegister;
 import dev.lockstep.sync.internal.outlet.ExcludedKeys;
@@ -25,12 +25,14 @@ final class TargetPreparation {
     private static final Logger LOG = LoggerFactory.getLogger(TargetPreparation.class);
 
     private final CopyContext context;
-    private final SyncSettings settings;
+    private final CopyOptions options;
+    private final CopyEvents events;
     private final KnownDeployment source;
 
-    TargetPreparation(CopyContext context, SyncSettings settings, KnownDeployment source) {
+    TargetPreparation(CopyContext context, CopyEvents events, KnownDeployment source) {
         this.context = context;
-        this.settings = settings;
+        this.options = context.options();
+        this.events = events;
         this.source = source;
     }
 
@@ -62,13 +64,13 @@ final class TargetPreparation {
                 return remembered;
             }
             CopyNotes notes = new CopyNotes(store);
-            if (isAnother && !settings.acceptsLoss() && notes.read(Note.LOST) != null) {
+            if (isAnother && !options.acceptsLoss && notes.read(Note.LOST) != null) {
                 throw new SourceLostDataException(
                         "The copy in the target was stopped because its source had lost its data, and this"
                                 + " source is another one. Nothing was removed: the target may hold the last copy. To make it equal"
                                 + " to this source all the same, start with --accept-loss");
             }
-            if (isAnother && !settings.acceptsLoss() && context.source().equals(notes.read(Note.SOURCE))) {
+            if (isAnother && !options.acceptsLoss && source.asTyped().equals(notes.read(Note.SOURCE))) {
                 // The same URI leads to new servers, as after a cluster was rebuilt. LossGuard checks each shard.
                 checkSame(remembered.selection());
                 releaseExcluded(primaries, remembered);
@@ -78,13 +80,16 @@ final class TargetPreparation {
                 return store.memory();
             }
             ExistingKeys existing = new ExistingKeys(primaries, context);
-            if (settings.existing() == Existing.FAIL) {
+            if (options.existing == Existing.FAIL) {
                 existing.requireNone(isAnother ? "a copy from another source has" : "no copy has", "");
             }
             register.join(store.records());
-            if (settings.existing() == Existing.REPLACE) {
-                existing.announce(settings.listener());
-            } else if (settings.existing() == Existing.WIPE) {
+            if (options.existing == Existing.REPLACE) {
+                long keys = existing.roughCount();
+                if (keys > 0) {
+                    events.send(listener -> listener.replaces(keys));
+                }
+            } else if (options.existing == Existing.WIPE) {
                 existing.warnOfWipe();
                 existing.wipe();
             }
@@ -116,7 +121,7 @@ final class TargetPreparation {
 
     /** Call it once {@link #checkSame} has passed. */
     private boolean excludesMore(CopyRecord remembered) {
-        return !selectionOf(remembered.selection())
+        return !CopyRecord.parseSelection(remembered.selection())
                 .toString()
                 .equals(context.selection().toString());
     }
@@ -124,37 +129,15 @@ final class TargetPreparation {
     private void releaseExcluded(TargetNodes primaries, CopyRecord remembered)
             throws RetryLaterException, InterruptedException {
         if (excludesMore(remembered)) {
-            ExcludedKeys.release(primaries, selectionOf(remembered.selection()), context);
+            ExcludedKeys.release(primaries, CopyRecord.parseSelection(remembered.selection()), context);
         }
     }
 
-    private static Selection selectionOf(@Nullable String remembered) {
-        return remembered == null ? Selection.ALL : Selection.parse(remembered);
-    }
-
-    /** The selection cannot grow, since the target has only the keys that were selected so far. It may exclude more. */
-    private void checkSame(@Nullable String before) {
-        String objection = objection(before, context.selection());
+    /** @throws SyncException unless the selection is the recorded one, or only excludes more */
+    private void checkSame(@Nullable String recorded) {
+        Preflight.Finding objection = SelectionCheck.objection(recorded, context.selection());
         if (objection != null) {
-            throw new SyncException(objection + ". " + advice(context.selection()));
+            throw new SyncException(objection.toString());
         }
-    }
-
-    static String advice(Selection selection) {
-        return "Start with the same databases and patterns, or delete the keys of the target that begin with "
-                + selection.own().prefix() + " for a new full copy";
-    }
-
-    /** Why a copy with the recorded selection cannot resume with this one; null if it can. */
-    static @Nullable String objection(@Nullable String remembered, Selection now) {
-        try {
-            if (now.onlyExcludesMoreThan(selectionOf(remembered))) {
-                return null;
-            }
-        } catch (IllegalArgumentException | IndexOutOfBoundsException unreadable) {
-            // The objection shows the recorded text.
-        }
-        return "The target holds a copy of " + (remembered == null ? Selection.ALL : remembered) + ", and now that of "
-                + now + " was asked for; expected the same, or more patterns of --exclude";
     }
 }

@@ -2,6 +2,7 @@ package dev.lockstep.sync;
 
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
+import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.rdb.Gap;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.server.ServerAccess;
@@ -17,7 +18,7 @@ final class ValueChecks {
     private ValueChecks() {}
 
     /** No findings if the formats leave no doubt, or are unknown: {@link PreflightChecks} reports both. */
-    static List<Finding> of(SyncSettings settings, ServerAccess from, ServerAccess to)
+    static List<Finding> of(CopyOptions options, ServerAccess from, ServerAccess to)
             throws RetryLaterException, InterruptedException {
         List<NodeAddress> sources = from.primaries();
         RdbFormat target;
@@ -27,8 +28,7 @@ final class ValueChecks {
         if (target == null) {
             return List.of();
         }
-        ValueSurvey survey =
-                new ValueSurvey(target, settings.losses(), settings.selection().atSource(), sources.size());
+        ValueSurvey survey = new ValueSurvey(target, options.losses, options.selection.atSource(), sources.size());
         boolean looked = false;
         int libraries = 0;
         for (NodeAddress node : sources) {

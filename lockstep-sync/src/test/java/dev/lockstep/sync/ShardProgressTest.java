@@ -13,7 +13,7 @@ class ShardProgressTest {
     private final List<String> told = new ArrayList<>();
     private long nanos;
 
-    private final ShardProgress progress = new ShardProgress("shard", () -> nanos, new SyncListener() {
+    private final ShardProgress progress = new ShardProgress("shard", () -> nanos, new CopyEvents(new SyncListener() {
         @Override
         public void phase(String shard, SyncProgress.Phase phase) {
             told.add(shard + " " + phase);
@@ -29,7 +29,7 @@ class ShardProgressTest {
             told.add(shard + " " + why.getMessage());
             throw new IllegalStateException("a listener that fails");
         }
-    });
+    }));
 
     @Test
     void aListenerIsToldWhatChanges() {
@@ -79,9 +79,10 @@ class ShardProgressTest {
         progress.stream(100, 100, 100, 1);
         nanos += 60_000_000_000L;
         assertThat(progress.now().lagMillis()).as("while the source is idle").isZero();
-        assertThat(progress.now(150).lagMillis()).isZero();
+        progress.sourceIsAt(150);
+        assertThat(progress.now().lagMillis()).isZero();
         nanos += 5_000_000_000L;
-        assertThat(progress.now(150).lagMillis()).as("since it has written").isEqualTo(5_000);
+        assertThat(progress.now().lagMillis()).as("since it has written").isEqualTo(5_000);
 
         progress.marks(10, 20, 1, 300);
         nanos += 1_000_000_000L;

@@ -8,7 +8,6 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -34,15 +33,9 @@ public final class KeywiseCopy implements Runnable {
      *
      * @param throttle limits the reads, and so the writes
      * @param heapBytes of which the marks, the digests and single values get their shares
-     * @param checkEvery the pause before a slow round checks the feeds
      */
     public record Setup(
-            ServerAccess source,
-            CopyContext context,
-            Throttle throttle,
-            long heapBytes,
-            Duration checkEvery,
-            KeywiseProgress progress) {}
+            ServerAccess source, CopyContext context, Throttle throttle, long heapBytes, KeywiseProgress progress) {}
 
     private final Setup setup;
     private final Marks marks;

@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyNotes;
 import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
+import dev.lockstep.sync.internal.outlet.DeploymentIdentity;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
@@ -121,7 +122,7 @@ final class KeywiseGuard {
     }
 
     private void checkHasKeys(Primary primary) throws RetryLaterException, InterruptedException {
-        if (context.replacesByNothing()) {
+        if (context.options().emptiesTarget) {
             return;
         }
         SourceScan scan = new SourceScan(
@@ -142,7 +143,7 @@ final class KeywiseGuard {
         for (int i = 0; i < source.all().size(); i++) {
             new CopyNotes(store, i + 1).write(Note.LIVE, source.all().get(i).runId());
         }
-        notes.write(Note.SOURCE, context.source());
+        notes.write(Note.SOURCE, DeploymentIdentity.asTyped(setup.source().deployment()));
         notes.remove(Note.LOST);
         context.noteLive(KeywiseRecords.LANE);
     }

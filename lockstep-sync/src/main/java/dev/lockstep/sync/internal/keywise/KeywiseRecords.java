@@ -23,9 +23,6 @@ public final class KeywiseRecords {
     /** The number of the record that has the phase and the canaries. */
     public static final int LANE = 0;
 
-    /** Stands in these records where others name their snapshot. */
-    private static final String SIGN = "keywise";
-
     private static final String NO_HISTORY = "0".repeat(39) + "k";
 
     private final TargetNodes target;
@@ -40,13 +37,8 @@ public final class KeywiseRecords {
         this.own = record(LANE, ShardRecord.Phase.COPY, NO_HISTORY);
     }
 
-    /** Whether a copy key by key wrote this record. */
-    public static boolean wrote(ShardRecord record) {
-        return record.snapshot().equals(SIGN);
-    }
-
     private ShardRecord record(int lane, ShardRecord.Phase phase, String history) {
-        return new ShardRecord(lane, context.newCopyId(), phase, history, 0, 0, 0, 0, SIGN, List.of());
+        return new ShardRecord(lane, context.newCopyId(), phase, history, 0, 0, 0, 0, ShardRecord.KEYWISE, List.of());
     }
 
     /** Must precede the session's first write, on the replicas too. */

@@ -206,7 +206,9 @@ final class KeywiseSession implements AutoCloseable {
             round = null; // what is owed needs a round from its beginning
         }
         if (round == null
-                && plan.isDue(now, coverage.isBelieved() ? setup.checkEvery().toNanos() : SECOND)) {
+                && plan.isDue(
+                        now,
+                        coverage.isBelieved() ? context.options().checkEvery.toNanos() : SECOND)) {
             beginRound();
         }
         Round current = round;

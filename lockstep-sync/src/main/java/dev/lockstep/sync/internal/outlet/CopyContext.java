@@ -30,40 +30,37 @@ public final class CopyContext {
     private final LongSupplier wallClock;
     private final Libraries libraries = new Libraries();
     private final TouchedKeys touched = new TouchedKeys();
-    private final Options options;
+    private final CopyOptions options;
+    private final Throttle throttle;
+    private final Consumer<String> leftOut;
     private final Set<Integer> liveOnce = ConcurrentHashMap.newKeySet();
     private volatile TargetFacts facts = new TargetFacts(new TargetShape(false, 1), null, new HashKey(0, 0), () -> 0);
 
     /**
-     * The user's choices, as the copies of the shards need them.
-     *
-     * @param source as the user has named it, without secrets
-     * @param replacesByNothing whether an empty source may empty the target
-     * @param acceptsLoss whether a source that has lost its data is copied all the same
-     * @param losses the parts of values that may be dropped if the target cannot hold them
+     * @param source names the source in the target's list of copies, without secrets
      * @param leftOut receives a warning for each thing that cannot be copied
-     */
-    public record Options(
-            String source,
-            Selection selection,
-            Throttle throttle,
-            boolean replacesByNothing,
-            boolean acceptsLoss,
-            Set<Loss> losses,
-            Consumer<String> leftOut) {}
-
-    /**
      * @param clock monotonic nanoseconds
      * @param wallClock milliseconds since 1970
      */
     public CopyContext(
-            ServerAccess target, Ownership ownership, LongSupplier clock, LongSupplier wallClock, Options options) {
+            ServerAccess target,
+            String source,
+            CopyOptions options,
+            Consumer<String> leftOut,
+            LongSupplier clock,
+            LongSupplier wallClock) {
         this.target = target;
         this.patience = target.deployment().timeout();
-        this.ownership = ownership;
+        this.ownership = new Ownership(new CopyRegister(options.selection, source));
+        this.options = options;
+        this.throttle = options.newThrottle(clock);
+        this.leftOut = leftOut;
         this.clock = clock;
         this.wallClock = wallClock;
-        this.options = options;
+    }
+
+    public CopyOptions options() {
+        return options;
     }
 
     void learnt(TargetFacts found) {
@@ -86,7 +83,7 @@ public final class CopyContext {
     }
 
     TargetNode unconnected(NodeAddress node) {
-        return new TargetNode(node, UNANSWERED_BYTES, clock, patience, options.throttle());
+        return new TargetNode(node, UNANSWERED_BYTES, clock, patience, throttle);
     }
 
     public TargetShape shape() {
@@ -128,7 +125,7 @@ public final class CopyContext {
     }
 
     public Set<Loss> losses() {
-        return options.losses();
+        return options.losses;
     }
 
     public TouchedKeys touched() {
@@ -144,25 +141,17 @@ public final class CopyContext {
         return new KeyHashes(facts.hashKey());
     }
 
-    public String source() {
-        return options.source();
-    }
-
     public Selection selection() {
-        return options.selection();
+        return options.selection;
     }
 
     public OwnKeys own() {
         return selection().own();
     }
 
-    public boolean replacesByNothing() {
-        return options.replacesByNothing();
-    }
-
     /** Whether the user has accepted that this source shard lost its data. That ends once its copy is live again. */
     public boolean acceptsLoss(int lane) {
-        return options.acceptsLoss() && !liveOnce.contains(lane);
+        return options.acceptsLoss && !liveOnce.contains(lane);
     }
 
     public void noteLive(int lane) {
@@ -170,7 +159,7 @@ public final class CopyContext {
     }
 
     public Consumer<String> leftOut() {
-        return options.leftOut();
+        return leftOut;
     }
 
     public ServerAccess target() {

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.outlet;
 
+import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
@@ -39,6 +40,11 @@ public record CopyRecord(
 
     public CopyRecord {
         lanes = List.copyOf(lanes);
+    }
+
+    /** The keys that a recorded {@link #selection} stands for. */
+    public static Selection parseSelection(@Nullable String recorded) {
+        return recorded == null ? Selection.ALL : Selection.parse(recorded);
     }
 
     /** Whether one of these histories is that of a source shard. */

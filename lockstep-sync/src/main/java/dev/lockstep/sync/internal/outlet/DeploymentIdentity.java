@@ -43,6 +43,11 @@ public record DeploymentIdentity(Deployment.Mode mode, String name, Set<String> 
                 servers.collect(Collectors.toSet()));
     }
 
+    /** The addresses and the primary's name that the user has typed. They stay the same when all servers are replaced. */
+    public static String asTyped(Deployment deployment) {
+        return deployment.seeds() + " " + deployment.primaryName();
+    }
+
     /** Whether the other is the same deployment, even if servers have changed or it is addressed in another mode. */
     public boolean isSame(DeploymentIdentity other) {
         return (name.isEmpty() || other.name.isEmpty() || name.equals(other.name))

@@ -7,6 +7,9 @@ import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.InfoText;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.security.SecureRandom;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
@@ -44,15 +47,20 @@ public final class Ownership {
     /** Why this process lost the target; null if it has not. */
     private volatile @Nullable String lost;
 
-    /**
-     * @param owner describes this process in messages
-     * @param run a random id of this run
-     */
-    public Ownership(String owner, String run, CopyRegister register) {
+    /** For one run of a copy in this process. */
+    Ownership(CopyRegister register) {
         this.register = register;
         this.own = register.own();
-        this.owner = owner + " (run " + run + ")";
-        this.run = run;
+        this.run = Long.toHexString(new SecureRandom().nextLong());
+        this.owner = "process " + ProcessHandle.current().pid() + " on " + host() + " (run " + run + ")";
+    }
+
+    private static String host() {
+        try {
+            return InetAddress.getLocalHost().getHostName();
+        } catch (UnknownHostException e) {
+            return "unknown host";
+        }
     }
 
     public CopyRegister register() {

@@ -37,6 +37,9 @@ public record ShardRecord(
         String snapshot,
         List<SlotRange> slots) {
 
+    /** Stands in the records of a copy key by key where others name their snapshot. */
+    public static final String KEYWISE = "keywise";
+
     /** Where the work resumes. The phase goes back if work must be repeated. */
     public enum Phase {
         /** The snapshot is being copied. */
@@ -53,6 +56,11 @@ public record ShardRecord(
 
     public ShardRecord {
         slots = List.copyOf(slots);
+    }
+
+    /** Whether a copy key by key wrote this record. */
+    public boolean isKeywise() {
+        return snapshot.equals(KEYWISE);
     }
 
     public ShardRecord in(Phase next) {

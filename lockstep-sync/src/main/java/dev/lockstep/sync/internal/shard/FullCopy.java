@@ -115,7 +115,7 @@ final class FullCopy {
     /** An empty source is usually the wrong one, or has lost its data. So it empties the target only if the user asked for that. */
     private void checkSourceHasKeys() throws IOException, RetryLaterException, InterruptedException {
         SnapshotFile snapshot = generation.snapshot();
-        if (context.replacesByNothing() || snapshot == null) {
+        if (context.options().emptiesTarget || snapshot == null) {
             return;
         }
         long own;

@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyHashes;
 import dev.lockstep.sync.internal.outlet.CopyNotes;
 import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
+import dev.lockstep.sync.internal.outlet.DeploymentIdentity;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.spool.Generation;
@@ -42,7 +43,7 @@ final class LossGuard {
             // The stream comes from a replica. Without the id, the next new history is counted in any case.
         }
         notes.write(Note.LIVE, process);
-        notes.write(Note.SOURCE, session.context().source());
+        notes.write(Note.SOURCE, DeploymentIdentity.asTyped(session.reader().deployment()));
         String lost = notes.read(Note.LOST);
         if (lost != null && lost.startsWith(session.lane() + " ")) {
             notes.remove(Note.LOST); // a server with the old history has taken over

@@ -19,9 +19,12 @@ import org.jspecify.annotations.Nullable;
 /** The data that arrives from one source shard: its spool, and the source that fills it. Serves one {@link ShardCopy}. Thread-safe. */
 public final class ShardArrival implements SourceListener, AutoCloseable {
 
+    /** How long the first byte of a snapshot is waited for. */
+    private static final Duration PATIENCE = Duration.ofSeconds(60);
+
     private final Spool spool;
     private final PsyncSource source;
-    private final Duration patience;
+
     private boolean started;
     private volatile @Nullable Generation used;
     /** The generation that the source last refused to continue. */
@@ -34,13 +37,9 @@ public final class ShardArrival implements SourceListener, AutoCloseable {
     private volatile boolean copying;
     private volatile @Nullable String stopped;
 
-    /**
-     * @param source makes the source, with this object as its listener
-     * @param patience how long a source is waited for
-     */
-    public ShardArrival(Spool spool, Function<SourceListener, PsyncSource> source, Duration patience) {
+    /** @param source makes the source, with this object as its listener */
+    public ShardArrival(Spool spool, Function<SourceListener, PsyncSource> source) {
         this.spool = spool;
-        this.patience = patience;
         this.source = source.apply(this);
     }
 
@@ -122,7 +121,7 @@ public final class ShardArrival implements SourceListener, AutoCloseable {
     }
 
     private synchronized Generation awaitCopy() throws RetryLaterException, InterruptedException {
-        for (long left = patience.toMillis(); left > 0; left -= 100) {
+        for (long left = PATIENCE.toMillis(); left > 0; left -= 100) {
             Generation now = spool.current();
             if (now != null && now.snapshot() != null) {
                 return now;
@@ -130,7 +129,7 @@ public final class ShardArrival implements SourceListener, AutoCloseable {
             checkStopped();
             wait(100);
         }
-        throw new RetryLaterException("no snapshot has begun to arrive within " + patience.toSeconds() + " s"
+        throw new RetryLaterException("no snapshot has begun to arrive within " + PATIENCE.toSeconds() + " s"
                 + (trouble.isEmpty() ? "" : ": " + trouble));
     }
 

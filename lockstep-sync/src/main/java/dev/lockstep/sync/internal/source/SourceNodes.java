@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
+import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
@@ -110,6 +111,10 @@ public final class SourceNodes implements AutoCloseable {
             connected.put(node.address(), connection);
         }
         return connection;
+    }
+
+    Deployment deployment() {
+        return source.deployment();
     }
 
     @Override

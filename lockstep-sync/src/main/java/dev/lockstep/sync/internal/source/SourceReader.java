@@ -11,6 +11,7 @@ import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.internal.Keyspace;
 import java.nio.ByteBuffer;
@@ -167,6 +168,10 @@ public final class SourceReader implements AutoCloseable {
     /** The primary's answer to a question, which may be a refusal. */
     public Reply ask(CommandWords question) throws RetryLaterException, InterruptedException {
         return nodes.of(shard).askOrError(question);
+    }
+
+    public Deployment deployment() {
+        return nodes.deployment();
     }
 
     /** The address of the shard's primary, as text for the user. */

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.trouble;
 
+import dev.lockstep.sync.SyncException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,5 +29,18 @@ public sealed class OperatorNeededException extends RuntimeException
     /** What also holds for a file: the message without the place in a source's stream, and without advice for a running source. */
     public String reason() {
         return reason;
+    }
+
+    /** This failure as the API throws it. */
+    public SyncException forUser() {
+        SyncException seen = new SyncException(
+                String.valueOf(getMessage()), this instanceof SourceLostDataException ? this : getCause());
+        seen.setStackTrace(getStackTrace());
+        return seen;
+    }
+
+    /** Any failure as the API throws it. */
+    public static RuntimeException forUser(RuntimeException failure) {
+        return failure instanceof OperatorNeededException obstacle ? obstacle.forUser() : failure;
     }
 }

@@ -1,0 +1,67 @@
+package dev.lockstep.sync.internal.outlet;
+
+import dev.lockstep.sync.Existing;
+import dev.lockstep.sync.SyncListener;
+import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.rdb.Loss;
+import dev.lockstep.sync.internal.server.RateLimit;
+import dev.lockstep.topology.Deployment;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import java.util.zip.CRC32C;
+
+/**
+ * What the user has chosen for a copy or a load. The setters of {@code SyncSettings} explain each option. Only {@link #with} changes
+ * one, before the object is shared.
+ */
+public final class CopyOptions implements Cloneable {
+
+    public Path spool = Path.of("lockstep-spool");
+    public long spoolBytes = 8L << 30;
+    public Existing existing = Existing.REPLACE;
+
+    /** Whether an empty source may empty the target. */
+    public boolean emptiesTarget;
+
+    public Selection selection = Selection.ALL;
+    public long keysPerSecond;
+    public long bytesPerSecond;
+    public SyncListener listener = SyncListener.NONE;
+    public boolean ignoresSourceMemory;
+    public boolean acceptsLoss;
+    public boolean writesStopped;
+    public Set<Loss> losses = Set.of();
+    public String psyncCommand = "PSYNC";
+
+    /** The pause before a slow round checks the feeds of a copy key by key. Only tests shorten it. */
+    public Duration checkEvery = Duration.ofMinutes(1);
+
+    /** A changed copy of these options. */
+    public CopyOptions with(Consumer<CopyOptions> change) {
+        try {
+            CopyOptions next = (CopyOptions) clone();
+            change.accept(next);
+            return next;
+        } catch (CloneNotSupportedException e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    /** @param clock monotonic nanoseconds */
+    public Throttle newThrottle(LongSupplier clock) {
+        return new Throttle(new RateLimit(keysPerSecond, clock), new RateLimit(bytesPerSecond, clock));
+    }
+
+    /** This copy's subfolder of the spool folder, so that several copies can share that. */
+    public Path spoolFolder(Deployment source, Deployment target) {
+        CRC32C names = new CRC32C();
+        String copy = selection.own().isNamed() ? " " + selection.own().name() : "";
+        names.update((DeploymentIdentity.asTyped(source) + " " + DeploymentIdentity.asTyped(target) + copy)
+                .getBytes(StandardCharsets.UTF_8));
+        return spool.resolve(Long.toHexString(names.getValue()));
+    }
+}
