@@ -34,8 +34,18 @@ public final class BackupCost {
             new ResultTable.Column("Lockstep's CPU, s", 2, false),
             new ResultTable.Column("Lockstep's peak memory, MB", 0, false));
 
-    private static final String LOCKSTEP = "Lockstep";
-    private static final String BGSAVE = "BGSAVE at the primary";
+    /** What runs beside the writes of a round. */
+    private enum Way {
+        LOCKSTEP("Lockstep"),
+        BGSAVE("BGSAVE at the primary"),
+        NO_BACKUP("No backup");
+
+        private final String title;
+
+        Way(String title) {
+            this.title = title;
+        }
+    }
 
     /** What a server and the processes that it forked have used since its start. */
     private record Spent(double cpuSeconds, long forks) {
@@ -97,22 +107,22 @@ public final class BackupCost {
                             options.number("--rate"),
                             options.number("--millis") / 1000),
                     FIGURES,
-                    List.of(LOCKSTEP, BGSAVE, "No backup"),
-                    way -> way,
+                    List.of(Way.values()),
+                    way -> way.title,
                     new BackupCost(source, writes, options)::round);
             evidence.write();
             return evidence;
         }
     }
 
-    private double[] round(String way) throws InterruptedException {
+    private double[] round(Way way) throws InterruptedException {
         Path folder = Servers.folder(primary).resolve("backup");
         Spent primaryBefore = Spent.of(primary);
         Spent replicaBefore = Spent.of(replica);
         CopyMethod.Cost own = new CopyMethod.Cost(0, 0, 0, 0);
         double rate;
         try {
-            if (way.equals(LOCKSTEP)) {
+            if (way == Way.LOCKSTEP) {
                 try (BackupProcess backup = BackupProcess.backUp(primary.port(), folder, options.number("--heap"))) {
                     rate = write();
                     backup.awaitMoment();
@@ -120,7 +130,7 @@ public final class BackupCost {
                 }
                 LockstepCopier.remove(folder);
             } else {
-                if (way.equals(BGSAVE)) {
+                if (way == Way.BGSAVE) {
                     primary.command("BGSAVE");
                 }
                 rate = write();

@@ -33,9 +33,19 @@ public final class RestoreSpeed {
             new ResultTable.Column("Lockstep's peak memory, MB", 0, false),
             new ResultTable.Column("server's CPU, s", 2, false));
 
-    private static final String LOCKSTEP = "Lockstep, into a running server";
-    private static final String SERVER = "The server, at its start";
     private static final int RATE = 50_000;
+
+    /** Who reads the backup. */
+    private enum Way {
+        LOCKSTEP("Lockstep, into a running server"),
+        SERVER("The server, at its start");
+
+        private final String title;
+
+        Way(String title) {
+            this.title = title;
+        }
+    }
 
     private final Path folder;
     private final int keys;
@@ -71,9 +81,9 @@ public final class RestoreSpeed {
             evidence.compare(
                     String.format(Locale.ROOT, "%,d keys, and %,d later writes", speed.keys, writes),
                     FIGURES,
-                    List.of(LOCKSTEP, SERVER),
-                    way -> way,
-                    way -> way.equals(LOCKSTEP) ? speed.restore(target.primary()) : speed.start(restarted));
+                    List.of(Way.values()),
+                    way -> way.title,
+                    way -> way == Way.LOCKSTEP ? speed.restore(target.primary()) : speed.start(restarted));
             evidence.write();
             return evidence;
         }
