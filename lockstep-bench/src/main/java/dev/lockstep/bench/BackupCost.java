@@ -116,7 +116,7 @@ public final class BackupCost {
     }
 
     private double[] round(Way way) throws InterruptedException {
-        Path folder = Servers.folder(primary).resolve("backup");
+        Path folder = primary.directory().resolve("backup");
         Spent primaryBefore = Spent.of(primary);
         Spent replicaBefore = Spent.of(replica);
         CopyMethod.Cost own = new CopyMethod.Cost(0, 0, 0, 0);

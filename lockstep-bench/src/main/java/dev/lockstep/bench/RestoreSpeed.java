@@ -70,8 +70,7 @@ public final class RestoreSpeed {
         try (LocalDeployment target = new Servers(0, 0).start();
                 LocalDeployment starting =
                         LocalRedis.standalone().config("appendonly", "yes").start()) {
-            RestoreSpeed speed =
-                    new RestoreSpeed(Servers.folder(target.primary()).resolve("backup"), options);
+            RestoreSpeed speed = new RestoreSpeed(target.primary().directory().resolve("backup"), options);
             int writes = options.number("--writes");
             speed.backUp(writes);
             LocalServer restarted = starting.primary();
@@ -106,7 +105,7 @@ public final class RestoreSpeed {
     }
 
     private void handFilesTo(LocalServer server) throws IOException, InterruptedException {
-        Path own = Servers.folder(server);
+        Path own = server.directory();
         server.kill();
         LockstepCopier.remove(own.resolve("appendonlydir"));
         Path shard = Restore.latest(folder)

@@ -4,10 +4,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Deployment;
-import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
-import java.util.Objects;
 import redis.clients.jedis.Jedis;
 
 /**
@@ -47,12 +44,6 @@ record Servers(int shards, int replicas) {
                         .orElse(Duration.ZERO)
                         .toMillis()
                 / 1e3;
-    }
-
-    /** The working folder of a server. It is removed with its deployment, however the benchmark ends. */
-    static Path folder(LocalServer server) {
-        return Path.of(
-                String.valueOf(((List<?>) Objects.requireNonNull(server.command("CONFIG", "GET", "dir"))).get(1)));
     }
 
     /** Has a long timeout, because commands on all keys are slow on a busy machine. */

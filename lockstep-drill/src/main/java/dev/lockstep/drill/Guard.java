@@ -36,7 +36,7 @@ record Guard(@Nullable Path serverBin, String password) {
         List<String> options =
                 new ArrayList<>(List.of("--cli=" + cli(serverBin), "--wait=40", "--self=" + address(server)));
         if (deployment.sentinels().isEmpty()) {
-            options.add("--cluster=" + deployment.directory().resolve(server.name() + "/nodes.conf"));
+            options.add("--cluster=" + server.directory().resolve("nodes.conf"));
         } else {
             options.add("--name=mymaster");
             deployment.sentinels().forEach(sentinel -> options.add("--sentinel=" + address(sentinel)));

@@ -97,7 +97,7 @@ class GuardIT {
         try (LocalDeployment redis = DrillIT.started(pair())) {
             LocalServer primary = redis.primary();
             LocalServer replica = redis.replicas().get(0);
-            Path dir = redis.directory().resolve(primary.name());
+            Path dir = primary.directory();
             Path log = log(dir);
             Path snapshot = dir.resolve("dump.rdb");
             String options = "--wait 0 " + among(primary, replica) + " --data ";
@@ -177,7 +177,7 @@ class GuardIT {
             LocalServer primary = redis.primary(SlotHash.getSlot("key"));
             LocalServer replica = redis.replicas(primary).get(0);
             writeAndKill(primary, replica);
-            startInCluster(redis, primary, replica);
+            startInCluster(primary, replica);
         }
     }
 
@@ -193,12 +193,12 @@ class GuardIT {
             until(() -> String.valueOf(replica.command("INFO")).contains("master_link_status:down"));
 
             String options = "--wait 0 " + among(primary, replica) + " --cluster missing.conf";
-            Path log = log(redis.directory().resolve(primary.name()));
+            Path log = log(primary.directory());
             shell("cp -R '" + log + "' old.aof && find old.aof -exec touch -t 200001010000 {} +")
                     .with(0, "");
             guard(options + " --wait 10 --data old.aof").with(0, "may lack writes. Waiting");
             paste(guard(options).with(3, "CLUSTER FAILOVER TAKEOVER"));
-            startInCluster(redis, primary, replica);
+            startInCluster(primary, replica);
         }
     }
 
@@ -215,7 +215,7 @@ class GuardIT {
             LocalServer primary = redis.primary(SlotHash.getSlot("key"));
             LocalServer replica = redis.replicas(primary).get(0);
             String options = "--wait 0 --self " + address(primary) + " --cluster "
-                    + redis.directory().resolve(primary.name()).resolve("nodes.conf");
+                    + primary.directory().resolve("nodes.conf");
             primary.command("EVAL", "for i = 1, 900 do redis.call('SETBIT', '{key}' .. i, 9999, 1) end", "1", "key");
             until(() -> String.valueOf(replica.command("INFO")).contains("db0:keys=900,"));
 
@@ -263,8 +263,8 @@ class GuardIT {
         assertThat(guard("--help").with(0, "").out()).startsWith("Usage: guard.sh");
     }
 
-    private void startInCluster(LocalDeployment redis, LocalServer killed, LocalServer replica) throws Exception {
-        Path nodes = redis.directory().resolve(killed.name()).resolve("nodes.conf");
+    private void startInCluster(LocalServer killed, LocalServer replica) throws Exception {
+        Path nodes = killed.directory().resolve("nodes.conf");
         Ended ended = guard("--wait 60 --self " + address(killed) + " --cluster " + nodes);
         assertThat(ended.with(0, "starts as configured").out()).isEmpty();
         assertThat(String.valueOf(replica.command("INFO"))).contains("role:master");

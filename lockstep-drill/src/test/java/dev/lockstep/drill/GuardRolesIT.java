@@ -59,18 +59,17 @@ class GuardRolesIT {
             former.command("SAVE");
             sentinels.forEach(sentinel -> downAfter(sentinel, 600_000));
             former.kill();
-            String older = group + withLog(redis, former);
+            String older = group + withLog(former);
             guard(older).with(3, "may lack writes");
             sentinels.forEach(sentinel -> downAfter(sentinel, 1000));
             until(() -> sentinels.stream().allMatch(sentinel -> info(sentinel).contains("=" + address(promoted))));
             promoted.command("SET", "newer", "value");
             promoted.kill();
-            String newer = group + withLog(redis, promoted);
+            String newer = group + withLog(promoted);
             String stale = "replicaof 127.0.0.1 " + former.port();
 
             guard(older).with(4, "The sentinels name " + address(promoted));
-            guard(older + " --data " + redis.directory().resolve(former.name() + "/dump.rdb"))
-                    .with(4, "may be older");
+            guard(older + " --data " + former.directory().resolve("dump.rdb")).with(4, "may be older");
             for (String words : List.of("--" + stale, "'--" + stale + "'", "--" + stale.replace("replica", "slave"))) {
                 Ended ended = guard(newer + " -- redis-server --dir 'a  b' " + words + " --port 1");
                 assertThat(ended.with(0, "starts as the primary").out()).isEqualTo("started --dir a  b --port 1");
@@ -105,8 +104,8 @@ class GuardRolesIT {
             redis.sentinels().stream().skip(1).forEach(LocalServer::kill);
             replica.kill();
             primary.kill();
-            String first = withLog(redis, primary);
-            String second = withLog(redis, replica);
+            String first = withLog(primary);
+            String second = withLog(replica);
 
             guard(group + first).with(0, "starts as the primary");
             primary.restart();
@@ -128,7 +127,7 @@ class GuardRolesIT {
             LocalServer replica = redis.replicas().get(0);
             write(primary, replica);
             replica.kill();
-            String options = "--wait 0 --peer " + address(primary) + withLog(redis, replica)
+            String options = "--wait 0 --peer " + address(primary) + withLog(replica)
                     + " -- redis-server --replicaof 127.0.0.1 " + primary.port();
 
             primary.kill();
@@ -147,7 +146,7 @@ class GuardRolesIT {
             replica.kill();
             primary.kill();
             primary.restart();
-            String options = "--wait 0 --peer " + address(primary) + withLog(redis, replica);
+            String options = "--wait 0 --peer " + address(primary) + withLog(replica);
             String follow = "--replicaof 127.0.0.1 " + primary.port();
 
             guard(options + " -- redis-server").with(3, "so its data may be older");
@@ -174,7 +173,7 @@ class GuardRolesIT {
             primary.kill();
             // Nothing answers at the primary's address.
             String options = "--wait 0 --name mymaster --sentinel " + address(primary) + " --peer " + address(replica)
-                    + withLog(redis, primary);
+                    + withLog(primary);
 
             guard(options).with(0, "ends before the replica lost its link").with(0, "has its data in");
             for (String suspect : List.of("torn.aof", "short.aof", "copied.aof")) {
@@ -234,8 +233,8 @@ class GuardRolesIT {
     }
 
     /** The options of a dead server, with a copy of its log that was last written before any server here started. */
-    private String withLog(LocalDeployment redis, LocalServer server) throws Exception {
-        Path dir = redis.directory().resolve(server.name());
+    private String withLog(LocalServer server) throws Exception {
+        Path dir = server.directory();
         Path log = dir.resolve(Files.exists(dir.resolve("appendonlydir")) ? "appendonlydir" : "appendonly.aof");
         String copy = server.name() + ".aof";
         shell().run("cp -R '" + log + "' " + copy + " && find " + copy + " -exec touch -t 200001010000 {} +")

@@ -56,6 +56,11 @@ public final class LocalServer {
         return "127.0.0.1";
     }
 
+    /** The folder with this server's configuration, data and log. */
+    public Path directory() {
+        return spec.folder();
+    }
+
     /** The port that is announced to clients and other servers. */
     public int port() {
         return spec.ports().told();

@@ -16,12 +16,8 @@ final class ServerFolders {
 
     private ServerFolders() {}
 
-    static Path of(LocalDeployment deployment, LocalServer server) {
-        return deployment.directory().resolve(server.name());
-    }
-
     static Path of(LocalDeployment deployment) {
-        return of(deployment, deployment.primary());
+        return deployment.primary().directory();
     }
 
     static Path snapshot(LocalDeployment deployment) {

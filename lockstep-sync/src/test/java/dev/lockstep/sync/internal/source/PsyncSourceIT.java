@@ -86,7 +86,7 @@ class PsyncSourceIT {
                 .start()) {
             LocalServer server = other.primary();
             server.kill();
-            Files.write(other.directory().resolve(server.name()).resolve("dump.rdb"), snapshot);
+            Files.write(server.directory().resolve("dump.rdb"), snapshot);
             server.restart();
             assertThat(String.valueOf(server.command("INFO", "keyspace"))).contains("db7:keys=1");
             return counter(server);
