@@ -33,13 +33,13 @@ final class Addresses implements AutoCloseable {
         }
     }
 
-    private final DrillEndpoint model;
+    private final EndpointModel model;
     private final LocalDeployment deployment;
     private final ObservedShard shard;
     private final Consumer<String> progress;
     private final List<Address> addresses = new ArrayList<>();
 
-    Addresses(DrillEndpoint model, LocalDeployment deployment, ObservedShard shard, Consumer<String> progress) {
+    Addresses(EndpointModel model, LocalDeployment deployment, ObservedShard shard, Consumer<String> progress) {
         this.model = model;
         this.deployment = deployment;
         this.shard = shard;

@@ -6,7 +6,7 @@ import java.io.Serializable;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Function;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,11 +27,11 @@ record ClientRecord(
         implements Serializable {
     private static final Logger LOG = LoggerFactory.getLogger(ClientRecord.class);
 
-    /** @param owners the server that holds a key now; null if none does */
+    /** @param owners the server that holds a slot now; null if none does */
     ClientResult result(
             List<PrimaryChange> changes,
             Placement placement,
-            Function<Key, @Nullable LocalServer> owners,
+            IntFunction<@Nullable LocalServer> owners,
             Judge.Conditions conditions) {
         History history = new History(
                 keys, calls, reports, changes, finals(owners), placement, ApplicationPauses.among(conditions.faults()));
@@ -39,10 +39,10 @@ record ClientRecord(
     }
 
     /** Reads the final values from the primaries, bypassing clients and proxies. Keys that cannot be read are left out. */
-    private Map<Integer, long[]> finals(Function<Key, @Nullable LocalServer> owners) {
+    private Map<Integer, long[]> finals(IntFunction<@Nullable LocalServer> owners) {
         Map<Integer, long[]> finals = new HashMap<>();
         for (Key key : keys) {
-            LocalServer owner = owners.apply(key);
+            LocalServer owner = owners.apply(key.slot());
             if (owner != null) {
                 try {
                     finals.put(key.id(), numbers(key, held(key, owner)));

@@ -101,18 +101,6 @@ public record CopyResult(
                 .count();
     }
 
-    /** How many writes the source acknowledged per second, between the copier's first report and the last write. */
-    static long rate(List<Sample> samples, long lengthNanos) {
-        List<Sample> during =
-                samples.stream().filter(one -> one.atNanos() <= lengthNanos).toList();
-        if (during.size() < 2) {
-            return 0;
-        }
-        Sample first = during.get(0);
-        Sample last = during.get(during.size() - 1);
-        return Math.round((last.writes() - first.writes()) * 1e9 / Math.max(1, last.atNanos() - first.atNanos()));
-    }
-
     /** What all judges found together. */
     long wrong() {
         return findings.stream().mapToLong(Judged::found).sum();
@@ -124,7 +112,7 @@ public record CopyResult(
         String rate = "";
         if (settings.changes() != null) {
             route += " without PSYNC (" + settings.changes().id() + ")";
-            rate = " (" + Words.number(rate(samples, lengthNanos)) + " per second)";
+            rate = " (" + Words.number(WriteRate.perSecond(samples, lengthNanos)) + " per second)";
         }
         String faults = Words.number(figures.writes()) + " writes" + rate + ", " + struck.size() + " faults, "
                 + kills.size() + " copiers killed, " + killsInFullCopy() + " of them in the full copy";

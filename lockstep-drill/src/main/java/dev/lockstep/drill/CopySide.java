@@ -164,26 +164,6 @@ final class CopySide implements AutoCloseable {
         return !deployment.serverVersion().contains(" 6.");
     }
 
-    /** The slots that a cluster's primary reports as its own. */
-    static List<Integer> slots(LocalServer primary) {
-        List<Integer> slots = new ArrayList<>();
-        for (String line :
-                String.valueOf(primary.command("CLUSTER", "NODES")).lines().toList()) {
-            String[] words = line.split(" ", -1);
-            for (int i = 8; words.length > 2 && words[2].contains("myself") && i < words.length; i++) {
-                if (!words[i].startsWith("[")) {
-                    String[] ends = words[i].split("-", -1);
-                    for (int slot = Integer.parseInt(ends[0]);
-                            slot <= Integer.parseInt(ends[ends.length - 1]);
-                            slot++) {
-                        slots.add(slot);
-                    }
-                }
-            }
-        }
-        return slots;
-    }
-
     @Override
     public void close() {
         deployment.close();

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
+import java.util.stream.IntStream;
 
 /** Injects and heals the faults of a copy drill, one after another. A fault is over when both deployments have recovered. */
 final class CopyStriker {
@@ -229,7 +230,11 @@ final class CopyStriker {
     }
 
     private static List<Integer> range(LocalServer primary, int pick) {
-        List<Integer> owned = CopySide.slots(primary);
+        int[] ports = SlotOwners.ports(primary);
+        List<Integer> owned = IntStream.range(0, ports.length)
+                .filter(slot -> ports[slot] == primary.port())
+                .boxed()
+                .toList();
         int first = pick * 13 % Math.max(1, owned.size() - SLOTS);
         return owned.subList(first, Math.min(owned.size(), first + SLOTS));
     }

@@ -83,8 +83,8 @@ final class DrilledServers implements AutoCloseable {
     }
 
     /** Puts a model of an endpoint in front of the servers. Returns the URIs for its clients. */
-    List<String> behind(DrillEndpoint model) {
-        addresses = new Addresses(model, deployment, observed.shard(0), this::reportFault);
+    List<String> behind(DrillEndpoint endpoint) {
+        addresses = new Addresses(EndpointModel.of(endpoint.id()), deployment, observed.shard(0), this::reportFault);
         addresses.open();
         return addresses.uris();
     }

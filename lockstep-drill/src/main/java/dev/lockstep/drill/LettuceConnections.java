@@ -57,7 +57,7 @@ record LettuceConnections(
 
     /** As {@link #open}, for one address, or for two of which the second leads to replicas. */
     static LettuceConnections behind(
-            DrillEndpoint model, List<String> addresses, Duration timeout, ClientResources resources) {
+            DrillEndpoint endpoint, List<String> addresses, Duration timeout, ClientResources resources) {
         RedisClient client = RedisClient.create(resources);
         Runnable end = () -> {
             shutdown(client);
@@ -71,7 +71,7 @@ record LettuceConnections(
                     "RedisClient, one connection to each address",
                     "timeout " + Words.duration(timeout),
                     "TimeoutOptions.enabled"));
-            if (model.kind() == EndpointKind.TWEMPROXY) {
+            if (EndpointModel.of(endpoint.id()).kind() == EndpointKind.TWEMPROXY) {
                 options.protocolVersion(ProtocolVersion.RESP2)
                         .maintNotificationsConfig(MaintNotificationsConfig.disabled());
                 uris.get(0).setLibraryName("");

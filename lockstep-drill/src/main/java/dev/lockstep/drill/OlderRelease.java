@@ -10,9 +10,10 @@ final class OlderRelease extends URLClassLoader {
 
     OlderRelease(Path jar) {
         super(Reflection.jar(jar), OlderRelease.class.getClassLoader());
-        DrillSettings.require(
-                findResource("dev/lockstep/readthrough/CachedDatabase.class") != null,
-                jar + " has no caches beside a database; expected the lockstep.jar of a release that has them");
+        if (findResource("dev/lockstep/readthrough/CachedDatabase.class") == null) {
+            throw new IllegalArgumentException(
+                    jar + " has no caches beside a database; expected the lockstep.jar of a release that has them");
+        }
     }
 
     @Override

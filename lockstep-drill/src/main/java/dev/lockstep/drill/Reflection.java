@@ -20,7 +20,9 @@ final class Reflection {
     private Reflection() {}
 
     static URL[] jar(Path file) {
-        DrillSettings.require(Files.isRegularFile(file), file + " is no file, expected a jar");
+        if (!Files.isRegularFile(file)) {
+            throw new IllegalArgumentException(file + " is no file, expected a jar");
+        }
         try {
             return new URL[] {file.toUri().toURL()};
         } catch (MalformedURLException e) {

@@ -5,7 +5,7 @@ import dev.lockstep.local.LocalServer;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Function;
+import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -35,16 +35,16 @@ final class SlotOwners {
         return Placement.of(shards, observed.count());
     }
 
-    /** Finds the server that holds a key now; null if none does. */
-    static Function<Key, @Nullable LocalServer> holders(LocalDeployment deployment, int shards) {
+    /** Finds the server that holds a slot now; null if none does. */
+    static IntFunction<@Nullable LocalServer> holders(LocalDeployment deployment, int shards) {
         LocalServer primary = deployment.primary();
         if (shards == 1) {
-            return key -> primary;
+            return slot -> primary;
         }
         int[] ports = ports(primary);
         Map<Integer, LocalServer> byPort =
                 deployment.dataNodes().stream().collect(Collectors.toMap(LocalServer::port, node -> node));
-        return key -> byPort.get(ports[key.slot()]);
+        return slot -> byPort.get(ports[slot]);
     }
 
     /** The slots that neither of the two nodes owns, grouped by owner, as {@code to} sees it. */
@@ -63,7 +63,7 @@ final class SlotOwners {
     }
 
     /** The port of each slot's owner as one node sees it; 0 for a slot without an owner. */
-    private static int[] ports(LocalServer node) {
+    static int[] ports(LocalServer node) {
         int[] ports = new int[Placement.SLOTS];
         if (node.command("CLUSTER", "SLOTS") instanceof List<?> ranges) {
             for (Object range : ranges) {

@@ -107,7 +107,8 @@ class CopyControlIT {
     @Tag("full")
     @Test
     void aCopyThatTakesAwayWhatItsEmptySourceLacksIsFoundThoughBothAreEqualAtTheEnd() throws InterruptedException {
-        CopyResult result = new CopyDrill(brief(CopyFault.EMPTY_SOURCE), Emptying.class, target -> {}).run();
+        CopyResult result =
+                CopyExecution.run(brief(CopyFault.EMPTY_SOURCE), new DrillListener() {}, Emptying.class, target -> {});
 
         assertThat(result.verdict().kind()).as(result.text()).isEqualTo(Verdict.Kind.INVALID);
         assertThat(result.findings())
@@ -131,7 +132,8 @@ class CopyControlIT {
 
     @Test
     void aCopyThatIsHarmedIsFoundByEveryJudge() throws InterruptedException {
-        CopyResult result = new CopyDrill(brief(CopyFault.CUT_COPIER), CopierMain.class, CopyControlIT::harm).run();
+        CopyResult result = CopyExecution.run(
+                brief(CopyFault.CUT_COPIER), new DrillListener() {}, CopierMain.class, CopyControlIT::harm);
 
         assertThat(result.struck()).hasSize(1);
         assertThat(result.verdict().kind()).as(result.text()).isEqualTo(Verdict.Kind.INVALID);

@@ -78,12 +78,13 @@ class DatabaseDrillIT {
         CachedSubject late =
                 new CachedSubject("told too late", CachedSubject.Promise.SINCE_COMMIT, false, List.of(), Late::new);
 
-        DatabaseResult result =
-                new DatabaseDrill(brief().withDatabase(DatabaseSetup.USUAL.withFaults(Set.of())), List.of(late)).run();
+        DatabaseResult result = DatabaseExecution.run(
+                brief().withDatabase(DatabaseSetup.USUAL.withFaults(Set.of())), List.of(late), new DrillListener() {});
 
         assertThat(result.verdict().kind()).as(result.text()).isEqualTo(Verdict.Kind.INVALID);
-        assertThat(DatabaseResult.found(result.caches().get(0), Disagreement.OLD_READ))
-                .isPositive();
+        assertThat(result.caches().get(0).findings())
+                .anyMatch(finding -> finding.what() == Disagreement.OLD_READ
+                        && !finding.found().isEmpty());
     }
 
     /** Refuses every transaction from the thirtieth on, which is after the warm-up and before the faults are over. */
@@ -109,9 +110,10 @@ class DatabaseDrillIT {
         CachedSubject jammed =
                 new CachedSubject("jammed", CachedSubject.Promise.SINCE_COMMIT, false, List.of(), Jammed::new);
 
-        DatabaseResult result = new DatabaseDrill(
-                        brief().withDatabase(DatabaseSetup.USUAL.withFaults(Set.of())), List.of(jammed))
-                .run();
+        DatabaseResult result = DatabaseExecution.run(
+                brief().withDatabase(DatabaseSetup.USUAL.withFaults(Set.of())),
+                List.of(jammed),
+                new DrillListener() {});
 
         assertThat(result.verdict().kind()).as(result.text()).isEqualTo(Verdict.Kind.INVALID);
         assertThat(result.verdict().reasons())

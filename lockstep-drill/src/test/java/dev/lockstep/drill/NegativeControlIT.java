@@ -108,7 +108,7 @@ class NegativeControlIT {
             throws InterruptedException {
         DrillSettings settings = DrillIT.settings(topology, seed, SECONDS_OF_LOAD, fault)
                 .withLoad(new DrillSettings.Load(16, 800, Duration.ofMillis(timeoutMillis)));
-        DrillResult result = new Drill(settings, List.of(client)).run();
+        DrillResult result = ClientExecution.run(settings, List.of(client), new DrillListener() {});
         assertThat(result.faults()).isNotEmpty();
         return result.clients().get(0);
     }
