@@ -63,18 +63,18 @@ class WatchedFaultsIT {
             List<Callable<List<String>>> all = Stream.of(DrillSettings.Topology.values())
                     .<Callable<List<String>>>map(topology -> () -> strikeAll(topology))
                     .toList();
-            List<String> untold = new ArrayList<>();
+            List<String> unreported = new ArrayList<>();
             for (Future<List<String>> each : threads.invokeAll(all)) {
-                untold.addAll(each.get());
+                unreported.addAll(each.get());
             }
-            assertThat(untold).isEmpty();
+            assertThat(unreported).isEmpty();
         } finally {
             threads.shutdownNow();
         }
     }
 
     private List<String> strikeAll(DrillSettings.Topology topology) throws IOException, InterruptedException {
-        List<String> untold = new ArrayList<>();
+        List<String> unreported = new ArrayList<>();
         String bin = System.getProperty("lockstep.server-bin", "");
         for (FaultKind kind : FaultKind.values()) {
             String name = topology.id() + " " + kind.id();
@@ -86,11 +86,11 @@ class WatchedFaultsIT {
                     String uri = topology == DrillSettings.Topology.ENDPOINT
                             ? servers.behind(DrillEndpoint.USUAL).get(0)
                             : servers.deployment().uri();
-                    strike(servers, uri, kind, topology.id()).forEach(problem -> untold.add(name + ": " + problem));
+                    strike(servers, uri, kind, topology.id()).forEach(problem -> unreported.add(name + ": " + problem));
                 }
             }
         }
-        return untold;
+        return unreported;
     }
 
     private Set<String> strike(DrilledServers servers, String uri, FaultKind kind, String topology)

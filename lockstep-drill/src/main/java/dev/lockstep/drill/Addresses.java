@@ -24,7 +24,7 @@ final class Addresses implements AutoCloseable {
         final String name;
         final LocalEndpoint endpoint;
         final Supplier<List<String>> wanted;
-        long rightAt;
+        long lastCorrectAt;
 
         Address(String name, List<LocalServer> first, Supplier<List<String>> wanted) {
             this.name = name;
@@ -78,10 +78,10 @@ final class Addresses implements AutoCloseable {
                     .filter(node -> names.contains(node.name()))
                     .toList();
             if (wanted.isEmpty() || wanted.equals(address.endpoint.servers())) {
-                address.rightAt = now;
-            } else if (now - address.rightAt >= LAG.toNanos()) {
+                address.lastCorrectAt = now;
+            } else if (now - address.lastCorrectAt >= LAG.toNanos()) {
                 address.endpoint.moveTo(wanted);
-                address.rightAt = now;
+                address.lastCorrectAt = now;
                 progress.accept(address.name + " now leads to "
                         + wanted.stream().map(LocalServer::name).collect(Collectors.joining(", ")));
             }

@@ -3,7 +3,7 @@ package dev.lockstep.drill;
 import java.util.List;
 
 /**
- * The times in which the application was frozen, to measure in time that it had.
+ * The times in which the application was frozen, so that checkers can count only the time in which it ran.
  *
  * @param windows in their order; they do not overlap
  */
@@ -26,7 +26,7 @@ record ApplicationPauses(List<FaultWindow> windows) {
         return ran;
     }
 
-    /** The moment at which the application has run for so long since another one. */
+    /** The moment at which the application has run for {@code nanos} since {@code from}. */
     long afterRunning(long from, long nanos) {
         long to = from + nanos;
         for (FaultWindow pause : windows) {

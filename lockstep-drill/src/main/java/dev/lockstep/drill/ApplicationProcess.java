@@ -9,14 +9,14 @@ final class ApplicationProcess implements ClientApplication {
     private final Pod<ClientProgram, CallCount> pod = new Pod<>(1, ClientProgram.class);
     private final Supplier<NodeRoles> roles;
     private final List<Key> keys;
-    private NodeRoles told;
+    private NodeRoles sentRoles;
 
     /** Starts the process, and waits until its clients are connected. */
     ApplicationProcess(List<String> uris, DrillSettings settings, Supplier<NodeRoles> roles)
             throws InterruptedException {
         NodeRoles now = roles.get();
         this.roles = roles;
-        this.told = now;
+        this.sentRoles = now;
         DrillSettings.Load load = settings.load();
         DrillEndpoint endpoint = settings.endpoint();
         ClientProgram.Setup setup = new ClientProgram.Setup(
@@ -51,13 +51,13 @@ final class ApplicationProcess implements ClientApplication {
         });
     }
 
-    /** Tells only of changes, which are too few to fill the pipe of a frozen process. */
+    /** Sends the roles only when they change, so that they cannot fill the pipe of a frozen process. */
     @Override
     public void tick() {
         var unused = pod.status(); // throws if the process has ended
         NodeRoles now = roles.get();
-        if (!now.equals(told)) {
-            told = now;
+        if (!now.equals(sentRoles)) {
+            sentRoles = now;
             var unusedReply = pod.order(program -> {
                 program.observe(now);
                 return true;

@@ -85,8 +85,8 @@ final class AppliedTwiceChecker implements Checker {
         }
 
         /** Attributes a counter's surplus to calls with an unknown outcome. Any remaining surplus was applied twice. */
-        private void account(long stood, long at, String seen, List<Violation> violations) {
-            long surplus = stood - highest;
+        private void account(long value, long at, String seen, List<Violation> violations) {
+            long surplus = value - highest;
             if (surplus <= 0) {
                 return;
             }
@@ -97,7 +97,7 @@ final class AppliedTwiceChecker implements Checker {
                         seen + ": " + (surplus - unaccounted) + " more than its only caller has called"));
             }
             unaccounted = Math.max(0, unaccounted - surplus);
-            highest = stood;
+            highest = value;
         }
     }
 }

@@ -36,7 +36,7 @@ final class CacheChecker {
         this.promise = promise;
         this.excuse = excuse;
         this.lapses = history.lapses().stream()
-                .filter(lapse -> promise == Promise.SINCE_TOLD)
+                .filter(lapse -> promise == Promise.SINCE_NOTIFIED)
                 .sorted(Comparator.comparingLong(Lapse::from).reversed())
                 .toList();
         history.commits().stream()
@@ -66,7 +66,7 @@ final class CacheChecker {
     }
 
     /** The time up to which a read that begins at this moment must see all commits. Lapses that overlap count as one. */
-    private long owed(long invoked) {
+    private long dueUntil(long invoked) {
         long moment = invoked;
         for (Lapse lapse : lapses) {
             // After the repetition, a pod may remember a value or the name of a cleared cache for at most a lease.
@@ -80,27 +80,27 @@ final class CacheChecker {
     private Finding oldReads() {
         List<Occurrence> found = new ArrayList<>();
         for (Read read : history.reads()) {
-            Commit missed = floor(read.row(), owed(read.invoked()));
+            Commit missed = floor(read.row(), dueUntil(read.invoked()));
             if (missed != null && isOlder(read, missed.made())) {
                 found.add(new Occurrence(
                         read.returned(),
                         "Row " + read.row() + ": a read from " + Words.at(read.invoked()) + " to "
                                 + Words.at(read.returned()) + " got " + read.seen() + "; " + missed.made() + " "
-                                + since(missed) + background(read)));
+                                + since(missed) + explanation(read)));
             }
         }
         return finding(Disagreement.OLD_READ, history.reads().size(), found);
     }
 
-    /** A read that got no version at all counts as one of what was never committed. */
+    /** A read that got no version at all is not old: {@link #neverCommitted} reports it. */
     private boolean isOlder(Read read, RowVersion due) {
         return !read.seen().equals(RowVersion.NONE)
                 && read.seen().number() < due.number()
                 && !excuse.covers(read, promise);
     }
 
-    /** What tells a value that was kept from one that was passed on, and from a notification that was repeated late. */
-    private String background(Read read) {
+    /** Says where the value came from, and when the last lost notifications were repeated. Both help to find the cause. */
+    private String explanation(Read read) {
         String origin = read.origin().isEmpty() ? "" : "; " + read.reader() + " read it, and " + read.origin();
         return origin
                 + lapses.stream()
@@ -113,7 +113,7 @@ final class CacheChecker {
 
     private String since(Commit commit) {
         return "had been committed at " + Words.at(commit.ended())
-                + (promise == Promise.SINCE_TOLD ? ", and the cache told at " + Words.at(commit.told()) : "");
+                + (promise == Promise.SINCE_NOTIFIED ? ", and the cache told at " + Words.at(commit.notified()) : "");
     }
 
     private Finding leftOld() {
@@ -122,15 +122,15 @@ final class CacheChecker {
             Commit last = floor(row, CacheHistory.NEVER);
             // The database knows what was committed, but not which notifications the cache got.
             RowVersion due = promise == Promise.SINCE_COMMIT || last == null ? rest.stored() : last.made();
-            boolean owed = promise == Promise.SINCE_COMMIT || last != null;
+            boolean isDue = promise == Promise.SINCE_COMMIT || last != null;
             rest.reads().stream()
-                    .filter(read -> owed && isOlder(read, due))
+                    .filter(read -> isDue && isOlder(read, due))
                     .findFirst()
                     .ifPresent(read -> found.add(new Occurrence(
                             CacheHistory.NEVER,
                             "Row " + row + " is " + read.seen() + " in the cache, and " + rest.stored()
                                     + " in the database" + (last == null ? "" : "; " + last.made() + " " + since(last))
-                                    + background(read))));
+                                    + explanation(read))));
         });
         return finding(Disagreement.LEFT_OLD, history.rest().size(), found);
     }

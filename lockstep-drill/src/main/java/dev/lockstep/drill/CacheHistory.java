@@ -58,9 +58,9 @@ record CacheHistory(
      * A new version of one row.
      *
      * @param ended when the commit returned; {@link #NEVER} if its outcome is unknown
-     * @param told when the writer had notified the cache; {@link #NEVER} if the writer died first
+     * @param notified when the writer had notified the cache; {@link #NEVER} if the writer died first
      */
-    record Commit(int row, RowVersion made, long invoked, long ended, long told) implements Serializable {}
+    record Commit(int row, RowVersion made, long invoked, long ended, long notified) implements Serializable {}
 
     /** What each pod read for a row at the end, and what the database had. */
     record AtRest(List<Read> reads, RowVersion stored) {}

@@ -154,42 +154,42 @@ final class CacheJudge {
         if (!broken.isEmpty()) {
             return new Verdict(Verdict.Kind.INVALID, broken);
         }
-        List<String> unseen = new ArrayList<>();
+        List<String> doubts = new ArrayList<>();
         if (conditions.problem() != null) {
-            unseen.add(conditions.problem());
+            doubts.add(conditions.problem());
         }
         if (conditions.failovers() == 0) {
-            unseen.add("No failover happened, so that nothing could come back that was deleted");
+            doubts.add("No failover happened, so that nothing could come back that was deleted");
         }
         for (FaultWindow fault : conditions.faults()) {
             long within = history.reads().stream()
                     .filter(read -> read.invoked() < fault.settledNanos() && read.returned() > fault.fromNanos())
                     .count();
             if (within < READS_PER_FAULT) {
-                unseen.add("Only " + within + " reads fell into the fault \"" + fault.text() + "\"; " + READS_PER_FAULT
+                doubts.add("Only " + within + " reads fell into the fault \"" + fault.text() + "\"; " + READS_PER_FAULT
                         + " are needed");
             }
         }
         if (figures.commits() == 0) {
-            unseen.add("Nothing was committed");
+            doubts.add("Nothing was committed");
         }
         long failed = history.failures().stream()
                 .filter(failure -> !conditions.isOutage(failure.at()))
                 .count();
         long calls = history.reads().size() + figures.commits() + failed;
         if (failed * SERVED_PER_FAILED > calls) {
-            unseen.add(Words.number(failed) + " of " + Words.number(calls)
+            doubts.add(Words.number(failed) + " of " + Words.number(calls)
                     + " calls failed: it may have kept its promise by refusing");
         }
         if (figures.hits() >= 0 && figures.hits() < LEAST_HITS) {
-            unseen.add("Redis answered only " + Words.percent(figures.hits())
+            doubts.add("Redis answered only " + Words.percent(figures.hits())
                     + " of the reads: it may have kept its promise by asking the database");
         }
         int unread = Items.COUNT - history.rest().size();
         if (unread > 0) {
-            unseen.add(unread + " rows could not be read at the end");
+            doubts.add(unread + " rows could not be read at the end");
         }
-        return new Verdict(unseen.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, unseen);
+        return new Verdict(doubts.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, doubts);
     }
 
     private static long refusedAfter(DatabaseOutage outage, CacheHistory history, Conditions conditions) {

@@ -58,7 +58,7 @@ final class CacheReader {
         return true;
     }
 
-    /** Whether the cache has counted a replica's answer during this call. Each count serves one call. */
+    /** Whether the cache has counted a replica's answer during this call. Each increment of its counter is matched with one call only. */
     private boolean isCounted(long before) {
         long now = caching.replicaAnswers();
         return now > before && tally.replicaAnswers().getAndUpdate(used -> used < now ? used + 1 : used) < now;

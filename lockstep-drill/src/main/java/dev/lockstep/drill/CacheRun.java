@@ -32,8 +32,8 @@ final class CacheRun {
      * What all readers and writers share.
      *
      * @param reads rows that were read
-     * @param transactions the number of the last one. Each pod has numbers of its own
-     * @param replicaAnswers how many of those that the cache has counted were matched with a call
+     * @param transactions the number of the last transaction. No two pods use the same number
+     * @param replicaAnswers how many of the replica's answers that the cache has counted were matched with a call
      */
     record Tally(
             LongAdder calls,
@@ -220,7 +220,7 @@ final class CacheRun {
      * @param tags a hash tag for each shard
      */
     void probe(List<String> tags) throws Exception {
-        for (String tag : subject.promise() == Promise.SINCE_TOLD ? tags : List.<String>of()) {
+        for (String tag : subject.promise() == Promise.SINCE_NOTIFIED ? tags : List.<String>of()) {
             LapseProbe probe = new LapseProbe(caching.redis(), "{" + tag + "}" + subject.prefix() + pod, clock);
             for (int i = 0; i < 2; i++) { // the first learns the history, and the second writes
                 new Waiter(clock).await(probe::beat, LONGEST_CALL, "a reply from Redis");

@@ -81,16 +81,16 @@ final class CacheWriter {
 
     /** Returns whether the transaction went as planned. */
     private boolean attempt(Transaction plan) {
-        try (Connection own = pool.getConnection()) {
+        try (Connection connection = pool.getConnection()) {
             try {
-                own.setAutoCommit(false);
-                if (transact(own, plan)) {
+                connection.setAutoCommit(false);
+                if (transact(connection, plan)) {
                     tally.calls().increment();
                 }
                 return true;
             } catch (SQLException e) {
                 if (evicts) {
-                    abandon(own);
+                    abandon(connection);
                 }
                 throw e;
             }
@@ -101,44 +101,44 @@ final class CacheWriter {
     }
 
     /** Returns whether the transaction was committed. */
-    private boolean transact(Connection own, Transaction plan) throws Exception {
+    private boolean transact(Connection connection, Transaction plan) throws Exception {
         long writer = tally.transactions().addAndGet(DatabaseWorkload.PODS);
-        Map<Integer, RowVersion> made = items.change(own, plan.changed().rows(), writer);
+        Map<Integer, RowVersion> made = items.change(connection, plan.changed().rows(), writer);
         TimeUnit.MILLISECONDS.sleep(plan.workMillis());
         long from = clock.getAsLong();
-        caching.beforeCommit(own, plan.changed());
+        caching.beforeCommit(connection, plan.changed());
         long held = clock.getAsLong() - from;
         TimeUnit.MILLISECONDS.sleep(plan.commitMillis());
         if (plan.end() == End.LOST) {
-            abandon(own);
+            abandon(connection);
             return false;
         }
         long invoked = clock.getAsLong();
         commits.put(writer, committed(made, invoked, CacheHistory.NEVER, CacheHistory.NEVER));
-        own.commit();
+        connection.commit();
         long ended = clock.getAsLong();
         commits.put(writer, committed(made, invoked, ended, CacheHistory.NEVER));
         if (plan.end() == End.DONE) {
-            own.close();
+            connection.close();
             caching.afterCommit(plan.changed());
-            long told = clock.getAsLong();
-            commits.put(writer, committed(made, invoked, ended, told));
-            parts.add(new Part(from, held + told - ended));
+            long notified = clock.getAsLong();
+            commits.put(writer, committed(made, invoked, ended, notified));
+            parts.add(new Part(from, held + notified - ended));
         }
         return true;
     }
 
-    private static List<Commit> committed(Map<Integer, RowVersion> made, long invoked, long ended, long told) {
+    private static List<Commit> committed(Map<Integer, RowVersion> made, long invoked, long ended, long notified) {
         return made.entrySet().stream()
-                .map(one -> new Commit(one.getKey(), one.getValue(), invoked, ended, told))
+                .map(one -> new Commit(one.getKey(), one.getValue(), invoked, ended, notified))
                 .toList();
     }
 
     /** Drops the connection as if the process had died. The database notices and rolls back. */
-    private void abandon(Connection own) {
-        try (own) {
-            own.abort(Runnable::run);
-            pool.evictConnection(own);
+    private void abandon(Connection connection) {
+        try (connection) {
+            connection.abort(Runnable::run);
+            pool.evictConnection(connection);
         } catch (SQLException e) {
             // The pool cannot roll back on a connection that is gone.
         }

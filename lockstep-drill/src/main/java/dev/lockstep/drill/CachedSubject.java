@@ -17,19 +17,19 @@ record CachedSubject(
         String name, Promise promise, boolean isControl, List<String> settings, Caching.Connector connector)
         implements Serializable {
 
-    /** From when on a read must see a commit. */
+    /** The moment from which a read must see a commit. */
     enum Promise {
         /** From when the commit has returned. */
         SINCE_COMMIT,
         /** From when the writer has notified the cache, and the lease of a near cache has run out. */
-        SINCE_TOLD;
+        SINCE_NOTIFIED;
 
         long since(CacheHistory.Commit commit) {
             if (this == SINCE_COMMIT) {
                 return commit.ended();
             }
-            boolean leased = commit.told() != CacheHistory.NEVER && CacheKind.of(commit.row()) == CacheKind.NEAR;
-            return commit.told() + (leased ? CacheKind.LEASE.toNanos() : 0);
+            boolean leased = commit.notified() != CacheHistory.NEVER && CacheKind.of(commit.row()) == CacheKind.NEAR;
+            return commit.notified() + (leased ? CacheKind.LEASE.toNanos() : 0);
         }
     }
 
@@ -53,7 +53,7 @@ record CachedSubject(
                         setup -> LockstepCaching.connect(setup, Agreement.NEVER_OLDER)),
                 new CachedSubject(
                         SOON_EQUAL,
-                        Promise.SINCE_TOLD,
+                        Promise.SINCE_NOTIFIED,
                         false,
                         settings("Changes.afterCommit() after the commit", Agreement.SOON_EQUAL),
                         setup -> LockstepCaching.connect(setup, Agreement.SOON_EQUAL)),

@@ -24,7 +24,7 @@ final class ClientExecution implements AutoCloseable {
     private final DrilledServers servers;
     private final LocalDeployment deployment;
     private final ObservedShards observed;
-    private List<CallCount> shown = List.of();
+    private List<CallCount> shownCounts = List.of();
 
     private ClientExecution(DrillSettings settings, List<Subject.Connector> clients, DrillListener listener) {
         this.settings = settings;
@@ -71,7 +71,7 @@ final class ClientExecution implements AutoCloseable {
     private DrillResult play(ClientApplication application, @Nullable LocalProcess process)
             throws InterruptedException {
         listener.onPhase("running");
-        shown = application.counts();
+        shownCounts = application.counts();
         servers.startClock();
         application.start(servers.origin());
 
@@ -101,8 +101,8 @@ final class ClientExecution implements AutoCloseable {
     }
 
     private List<DrillListener.Calls> since(List<CallCount> counts, long nanos) {
-        List<CallCount> before = shown;
-        shown = counts;
+        List<CallCount> before = shownCounts;
+        shownCounts = counts;
         return IntStream.range(0, counts.size())
                 .mapToObj(i -> counts.get(i).since(before.get(i), nanos))
                 .toList();

@@ -12,7 +12,7 @@ import java.util.Map;
  * @param lost how many acknowledged writes it reported as lost, by key name
  * @param emptied its reports that a shard may have lost even what all its replicas held
  * @param unconfirmed whether it reports durable writes that too few replicas hold
- * @param unkept the promises of which it said at its start that they do not hold, each with its reason
+ * @param unkept the promises that it declined at its start, each with its reason
  */
 record ClientReports(
         List<ReportedRollback> sessions,
@@ -32,7 +32,7 @@ record ClientReports(
         unkept = Map.copyOf(unkept);
     }
 
-    /** Of a client that is held to every promise. */
+    /** For a client that is held to every promise. */
     ClientReports(List<ReportedRollback> sessions, Map<String, Long> lost, List<Emptied> emptied, boolean unconfirmed) {
         this(sessions, lost, emptied, unconfirmed, Map.of());
     }

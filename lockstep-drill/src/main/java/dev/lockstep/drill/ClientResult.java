@@ -12,7 +12,7 @@ import java.util.TreeMap;
  * @param name such as {@code Lockstep}
  * @param settings the client's settings that are not defaults, one line each
  * @param findings one for each {@link Anomaly} that was judged, in their order
- * @param notJudged the promises of which the client said at its start that they do not hold there, each with its reason
+ * @param notJudged the promises that the client declined at its start, because they do not hold there, each with its reason
  */
 public record ClientResult(
         String name,

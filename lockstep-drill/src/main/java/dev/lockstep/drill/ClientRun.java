@@ -48,8 +48,8 @@ final class ClientRun implements AutoCloseable {
             }
         }
         for (Worker worker : workers) {
-            if (worker.death() != null) {
-                throw new IllegalStateException("A thread of " + subject.name() + " ended too soon", worker.death());
+            if (worker.failure() != null) {
+                throw new IllegalStateException("A thread of " + subject.name() + " ended too soon", worker.failure());
             }
         }
     }
@@ -66,7 +66,7 @@ final class ClientRun implements AutoCloseable {
         List<RecordedCall> calls = new ArrayList<>();
         workers.forEach(worker -> calls.addAll(worker.calls()));
         ClientReports reports = new ClientReports(
-                subject.told(), subject.lost(), subject.emptied(), subject.asksForReplicas(), subject.unkept());
+                subject.rollbacks(), subject.lost(), subject.emptied(), subject.asksForReplicas(), subject.unkept());
         return new ClientRecord(subject.name(), subject.settings(), keys(), calls, reports, subject.readsByReplica());
     }
 

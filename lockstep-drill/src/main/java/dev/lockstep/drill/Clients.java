@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/** An application in this JVM. */
+/** The clients of a drill, running in the drill's own JVM. */
 final class Clients implements ClientApplication {
     /** Lockstep, and plain Lettuce as control. */
     static final List<Subject.Connector> USUAL = List.of(LockstepSubject::new, LettuceSubject::new);
@@ -31,7 +31,7 @@ final class Clients implements ClientApplication {
         return runs.stream().flatMap(run -> run.keys().stream()).toList();
     }
 
-    /** The clock of the context has its origin already. */
+    /** Ignores the origin, because these clients read the drill's own clock. */
     @Override
     public void start(long origin) {
         runs.forEach(ClientRun::start);

@@ -13,7 +13,7 @@ import java.util.stream.IntStream;
  * @param withoutCache the writers without a cache at that time
  */
 record Comeback(List<Long> writers, List<Long> withoutCache) {
-    /** These take at least as many seconds. */
+    /** So many transactions take a writer at least as many seconds. */
     static final int PATIENCE = 30;
 
     /** How many writers are not back yet. One transaction is not enough, since it may have begun before the fault. */

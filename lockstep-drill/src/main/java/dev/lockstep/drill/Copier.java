@@ -44,7 +44,7 @@ final class Copier implements AutoCloseable {
     private final List<String> program;
     private final Supplier<List<String>> input;
     private final Consumer<Ending> endings;
-    private final List<String> ways = new CopyOnWriteArrayList<>();
+    private final List<String> keyByKeyReports = new CopyOnWriteArrayList<>();
     private @Nullable Process process;
     private boolean wanted;
     private int ended;
@@ -91,8 +91,8 @@ final class Copier implements AutoCloseable {
     }
 
     /** What all copiers have said about copying key by key. */
-    List<String> ways() {
-        return List.copyOf(ways);
+    List<String> keyByKeyReports() {
+        return List.copyOf(keyByKeyReports);
     }
 
     /** Starts a copier unless one is running. */
@@ -122,7 +122,7 @@ final class Copier implements AutoCloseable {
             for (String line = lines.readLine(); line != null; line = lines.readLine()) {
                 CopierState now = CopierState.parse(line);
                 if (line.startsWith(CopierMain.KEY_BY_KEY)) {
-                    ways.add(line.substring(CopierMain.KEY_BY_KEY.length()));
+                    keyByKeyReports.add(line.substring(CopierMain.KEY_BY_KEY.length()));
                 } else if (now == null) {
                     last = line;
                 } else if (isPresent(one)) {

@@ -28,7 +28,7 @@ final class CopierMain {
     /** Begins a line that says why and how the copier copies key by key. */
     static final String KEY_BY_KEY = "key by key\t";
 
-    private static final Duration TELLS_EVERY = Duration.ofMillis(10);
+    private static final Duration REPORTS_EVERY = Duration.ofMillis(10);
 
     private CopierMain() {}
 
@@ -62,7 +62,7 @@ final class CopierMain {
                 .start()) {
             begun = true;
             sync.await(
-                    TELLS_EVERY,
+                    REPORTS_EVERY,
                     progress -> System.out.println(CopierState.of(progress).line()));
         } catch (TopologyException | SyncException e) {
             System.out.println(String.valueOf(e.getMessage()).replaceAll("\\s+", " "));

@@ -10,6 +10,7 @@ import io.lettuce.core.ScanCursor;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
+import io.lettuce.core.cluster.SlotHash;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.ArrayOutput;
 import io.lettuce.core.protocol.CommandArgs;
@@ -81,9 +82,7 @@ final class CopyContents {
         Map<Integer, List<String>> bySlot = keys.stream()
                 .collect(Collectors.groupingBy(key -> side.shards() == 1
                         ? 0
-                        : side.deployment()
-                                .primary(io.lettuce.core.cluster.SlotHash.getSlot(key))
-                                .port()));
+                        : side.deployment().primary(SlotHash.getSlot(key)).port()));
         onEach(side, (connection, port, prefix) -> {
             List<String> here = bySlot.getOrDefault(side.shards() == 1 ? 0 : port, List.of()).stream()
                     .filter(key -> key.startsWith(prefix))
@@ -148,7 +147,7 @@ final class CopyContents {
         List<CompletionStage<String>> types =
                 keys.stream().<CompletionStage<String>>map(node::type).toList();
         List<CompletionStage<Long>> expiries = keys.stream()
-                .<CompletionStage<Long>>map(key -> side.tellsExpiryTimes()
+                .<CompletionStage<Long>>map(key -> side.reportsExpiryTimes()
                         ? node.pexpiretime(key)
                         : node.<Long>eval(EXPIRY_TIME, ScriptOutputType.INTEGER, key))
                 .toList();
@@ -187,10 +186,10 @@ final class CopyContents {
                                 .sorted()
                                 .toList());
             case "stream" ->
-                node.xrange(key, Range.unbounded()).thenCombine(described(node, key), (entries, described) -> {
+                node.xrange(key, Range.unbounded()).thenCombine(streamInfo(node, key), (entries, info) -> {
                     List<String> all = new ArrayList<>();
                     entries.forEach(entry -> all.add(entry.getId() + " " + new TreeMap<>(entry.getBody())));
-                    all.add(described);
+                    all.add(info);
                     return all;
                 });
             case "none" -> CompletableFuture.completedFuture(List.of());
@@ -198,8 +197,8 @@ final class CopyContents {
         };
     }
 
-    /** Last ids, groups, consumers that hold something, and what they have not acknowledged. */
-    private static CompletionStage<String> described(RedisAsyncCommands<String, String> node, String stream) {
+    /** The stream's last IDs, its groups, and the consumers with their pending entries. */
+    private static CompletionStage<String> streamInfo(RedisAsyncCommands<String, String> node, String stream) {
         return node.dispatch(
                         CommandType.XINFO,
                         new ArrayOutput<>(StringCodec.UTF8),

@@ -196,8 +196,8 @@ public record CopyDrillSettings(
      *
      * @throws IllegalArgumentException if faults or kinds of deployments were chosen
      */
-    public CopyDrillSettings withoutPsync(Changes told) {
-        return new CopyDrillSettings(source, target, seed, duration, faults, KEYWISE_RATE, keys, serverBin, told);
+    public CopyDrillSettings withoutPsync(Changes how) {
+        return new CopyDrillSettings(source, target, seed, duration, faults, KEYWISE_RATE, keys, serverBin, how);
     }
 
     private Set<CopyFault> usualFaults() {

@@ -44,10 +44,10 @@ final class CopyExecution implements AutoCloseable {
     private final List<String> restarts = new ArrayList<>();
     private final List<String> endings = new ArrayList<>();
     private volatile long origin = System.nanoTime();
-    private long shown;
+    private long shownAt;
     private long shownWrites;
     private long fullCopies;
-    private SyncProgress.Phase last = SyncProgress.Phase.CONNECTING;
+    private SyncProgress.Phase lastPhase = SyncProgress.Phase.CONNECTING;
 
     private CopyExecution(
             CopyDrillSettings settings,
@@ -130,28 +130,28 @@ final class CopyExecution implements AutoCloseable {
 
     /** Records that nothing is copied until the next copier reports its state. */
     private synchronized void killed(long at) {
-        last = SyncProgress.Phase.CONNECTING;
-        samples.add(new CopyResult.Sample(at, last, 0, 0, source.acknowledged()));
+        lastPhase = SyncProgress.Phase.CONNECTING;
+        samples.add(new CopyResult.Sample(at, lastPhase, 0, 0, source.acknowledged()));
     }
 
     private synchronized void sampled(CopierState state) {
         long now = now();
-        if (state.phase() == SyncProgress.Phase.FULL_COPY && last != SyncProgress.Phase.FULL_COPY) {
+        if (state.phase() == SyncProgress.Phase.FULL_COPY && lastPhase != SyncProgress.Phase.FULL_COPY) {
             fullCopies++;
         }
-        boolean changed = state.phase() != last;
-        last = state.phase();
+        boolean changed = state.phase() != lastPhase;
+        lastPhase = state.phase();
         long writes = source.acknowledged();
         if (changed
                 || samples.isEmpty()
                 || now - samples.get(samples.size() - 1).atNanos() > SAMPLE_NANOS) {
             samples.add(new CopyResult.Sample(now, state.phase(), state.lagBytes(), state.lagMillis(), writes));
         }
-        if (now - shown > SHOW_NANOS) {
+        if (now - shownAt > SHOW_NANOS) {
             String how = Ids.of(state.phase()) + ", " + state.lagBytes() + " bytes behind"
                     + (state.trouble().isEmpty() ? "" : ", " + state.trouble());
-            listener.onCopy(now, how, (writes - shownWrites) * SHOW_NANOS / (now - shown));
-            shown = now;
+            listener.onCopy(now, how, (writes - shownWrites) * SHOW_NANOS / (now - shownAt));
+            shownAt = now;
             shownWrites = writes;
         }
     }
@@ -165,9 +165,9 @@ final class CopyExecution implements AutoCloseable {
         origin = System.nanoTime();
         copier.listener(this::sampled);
         copier.start();
-        Witnesses witnesses = source.witnesses();
-        if (witnesses != null) {
-            witnesses.watch(target.deployment().primary());
+        Witnesses knownValues = source.knownValues();
+        if (knownValues != null) {
+            knownValues.watch(target.deployment().primary());
         }
         List<String> problems = new ArrayList<>();
         try {
@@ -214,13 +214,13 @@ final class CopyExecution implements AutoCloseable {
 
     private void judgeKeywise(CopyJudgement judgement, long length) {
         PsyncRefusal refusal = plan.refusal();
-        Witnesses witnesses = source.witnesses();
-        if (refusal == null || witnesses == null) {
+        Witnesses knownValues = source.knownValues();
+        if (refusal == null || knownValues == null) {
             return;
         }
-        judgement.add(refusal.judge(copier.ways()));
+        judgement.add(refusal.judge(copier.keyByKeyReports()));
         judgement.add(striker.keywise().finding());
-        judgement.ask(witnesses);
+        judgement.checkValues(knownValues);
         long rate;
         synchronized (this) {
             rate = WriteRate.perSecond(samples, length);
@@ -249,8 +249,8 @@ final class CopyExecution implements AutoCloseable {
                 inStep ? List.of() : List.of("after " + Words.duration(LIVE_BOUND) + ": " + state)));
         emptySource.findings().forEach(judgement::add);
         listener.onPhase("comparing type by type");
-        Map<String, Held> there = judgement.compare();
-        judgement.ask(there);
+        Map<String, Held> inTarget = judgement.compare();
+        judgement.checkLedger(inTarget);
         listener.onPhase("verifying");
         judgement.verify();
         judgeKeywise(judgement, length);
@@ -272,7 +272,7 @@ final class CopyExecution implements AutoCloseable {
                             source.acknowledged(),
                             source.sum(CopyLedger::countUnknown),
                             source.sum(CopyLedger::countRefused),
-                            there.size(),
+                            inTarget.size(),
                             caughtUp,
                             fullCopies),
                     judgement.findings(),

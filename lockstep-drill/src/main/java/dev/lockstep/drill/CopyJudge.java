@@ -27,39 +27,40 @@ final class CopyJudge {
         Set<String> keys = new TreeSet<>(source.keySet());
         keys.addAll(target.keySet());
         for (String key : keys) {
-            Held here = source.get(key);
-            Held there = target.get(key);
-            if (there == null) {
+            Held inSource = source.get(key);
+            Held inTarget = target.get(key);
+            if (inTarget == null) {
                 found.put(key, "is missing in the target");
-            } else if (here == null) {
+            } else if (inSource == null) {
                 found.put(key, "is only in the target");
             } else {
-                boolean near = Math.abs(here.expires() - there.expires()) <= slackMillis;
-                Held seen = near ? new Held(there.type(), here.expires(), there.elements()) : there;
-                if (!here.equals(seen)) {
-                    found.put(key, difference(here, seen));
+                boolean near = Math.abs(inSource.expires() - inTarget.expires()) <= slackMillis;
+                Held seen = near ? new Held(inTarget.type(), inSource.expires(), inTarget.elements()) : inTarget;
+                if (!inSource.equals(seen)) {
+                    found.put(key, difference(inSource, seen));
                 }
             }
         }
         return found;
     }
 
-    private static String difference(Held here, Held there) {
-        if (!here.type().equals(there.type())) {
-            return "is a " + here.type() + " in the source and a " + there.type() + " in the target";
+    private static String difference(Held inSource, Held inTarget) {
+        if (!inSource.type().equals(inTarget.type())) {
+            return "is a " + inSource.type() + " in the source and a " + inTarget.type() + " in the target";
         }
-        if (here.expires() != there.expires()) {
-            return "expires at " + here.expires() + " in the source and at " + there.expires()
+        if (inSource.expires() != inTarget.expires()) {
+            return "expires at " + inSource.expires() + " in the source and at " + inTarget.expires()
                     + " in the target (-1: never)";
         }
         int first = 0;
-        while (first < Math.min(here.elements().size(), there.elements().size())
-                && here.elements().get(first).equals(there.elements().get(first))) {
+        while (first < Math.min(inSource.elements().size(), inTarget.elements().size())
+                && inSource.elements().get(first).equals(inTarget.elements().get(first))) {
             first++;
         }
-        return "is a " + here.type() + " of " + here.elements().size() + " in the source and "
-                + there.elements().size() + " in the target, the first that differs: " + at(here, first) + " and "
-                + at(there, first);
+        return "is a " + inSource.type() + " of " + inSource.elements().size() + " in the source and "
+                + inTarget.elements().size() + " in the target, the first that differs: " + at(inSource, first)
+                + " and "
+                + at(inTarget, first);
     }
 
     private static String at(Held held, int place) {
@@ -93,16 +94,16 @@ final class CopyJudge {
      *
      * @param keys how many the target had
      * @param lost which of them it did not keep
-     * @param told whether the copier ended because of the loss, and again after a restart
+     * @param refused whether the copier ended because of the loss, and again after a restart
      */
-    static CopyResult.Judged kept(long keys, Map<String, String> lost, boolean told) {
+    static CopyResult.Judged kept(long keys, Map<String, String> lost, boolean refused) {
         List<String> evidence = new ArrayList<>();
-        if (!told) {
+        if (!refused) {
             evidence.add("the copy did not say that the source has lost its data");
         }
         evidence.addAll(some(lost));
         return new CopyResult.Judged(
-                "keys that an empty source took from the target", keys, lost.size() + (told ? 0 : 1), evidence);
+                "keys that an empty source took from the target", keys, lost.size() + (refused ? 0 : 1), evidence);
     }
 
     /** The first few entries, as evidence. */

@@ -57,45 +57,45 @@ final class CopyJudgement {
      * @return what the target holds
      */
     Map<String, Held> compare() throws InterruptedException {
-        Map<String, Held> here = new TreeMap<>(CopyContents.of(source.side()));
-        Map<String, Held> there = new TreeMap<>(CopyContents.of(target));
-        long judged = here.size();
-        long slack = source.side().tellsExpiryTimes() ? 0 : EXPIRY_SLACK_MILLIS;
-        Map<String, String> different = new TreeMap<>(CopyJudge.differences(here, there, slack));
+        Map<String, Held> inSource = new TreeMap<>(CopyContents.of(source.side()));
+        Map<String, Held> inTarget = new TreeMap<>(CopyContents.of(target));
+        long judged = inSource.size();
+        long slack = source.side().reportsExpiryTimes() ? 0 : EXPIRY_SLACK_MILLIS;
+        Map<String, String> different = new TreeMap<>(CopyJudge.differences(inSource, inTarget, slack));
         waiter.holdsWithin(
                 () -> {
                     List<String> keys = List.copyOf(different.keySet());
-                    Map<String, Held> hereNow = CopyContents.of(source.side(), keys);
-                    Map<String, Held> thereNow = CopyContents.of(target, keys);
+                    Map<String, Held> inSourceNow = CopyContents.of(source.side(), keys);
+                    Map<String, Held> inTargetNow = CopyContents.of(target, keys);
                     different.clear();
-                    different.putAll(CopyJudge.differences(hereNow, thereNow, slack));
-                    there.keySet().removeAll(keys);
-                    there.putAll(thereNow);
+                    different.putAll(CopyJudge.differences(inSourceNow, inTargetNow, slack));
+                    inTarget.keySet().removeAll(keys);
+                    inTarget.putAll(inTargetNow);
                     return different.isEmpty();
                 },
                 SETTLES_WITHIN);
         add(new Judged("keys that differ, read type by type", judged, different.size(), CopyJudge.some(different)));
-        return there;
+        return inTarget;
     }
 
     /**
      * Checks the target against the writer's ledger.
      *
-     * @param there what the target holds
+     * @param inTarget what the target holds
      */
-    void ask(Map<String, Held> there) {
+    void checkLedger(Map<String, Held> inTarget) {
         CopyLedger ledger = source.writer().ledger();
         boolean rewritten = source.mayBeRewritten();
         List<String> elements = rewritten
-                ? CopyJudge.doubledElements(there)
-                : CopyJudge.wrongElements(ledger.pushed(), ledger.perhapsPushed(), there);
+                ? CopyJudge.doubledElements(inTarget)
+                : CopyJudge.wrongElements(ledger.pushed(), ledger.perhapsPushed(), inTarget);
         add(new Judged(
                 rewritten ? "elements that are there twice" : "elements pushed that are not there exactly once",
                 ledger.pushed().size(),
                 elements.size(),
                 CopyJudge.some(elements)));
         if (!rewritten) {
-            Map<String, String> sums = CopyJudge.wrongSums(ledger.sums(), there);
+            Map<String, String> sums = CopyJudge.wrongSums(ledger.sums(), inTarget);
             add(new Judged(
                     "counters that have not grown by what was acknowledged",
                     ledger.sums().size(),
@@ -104,10 +104,10 @@ final class CopyJudgement {
         }
     }
 
-    /** Lets the reader look at the target a last time, and adds what it has found. */
-    void ask(Witnesses witnesses) {
-        witnesses.look(target.deployment().primary());
-        Judged read = witnesses.finding();
+    /** Reads the known values at the target a last time, and adds all that were wrong. */
+    void checkValues(Witnesses knownValues) {
+        knownValues.look(target.deployment().primary());
+        Judged read = knownValues.finding();
         add(read);
         if (read.judged() < ENOUGH_WRITES) {
             doubt("the reader saw only " + read.judged() + " values at the target");

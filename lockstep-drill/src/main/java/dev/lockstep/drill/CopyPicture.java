@@ -3,6 +3,7 @@ package dev.lockstep.drill;
 import dev.lockstep.drill.CopyResult.Sample;
 import dev.lockstep.sync.SyncProgress;
 import java.util.List;
+import java.util.Locale;
 
 /** The timeline of a drill of copies as one SVG: faults, the phase of the copy, how far it was behind, and the writes. */
 final class CopyPicture {
@@ -132,7 +133,7 @@ final class CopyPicture {
     }
 
     private static void point(StringBuilder points, double x, double y) {
-        points.append(String.format(java.util.Locale.ROOT, "%.1f,%.1f ", x, y));
+        points.append(String.format(Locale.ROOT, "%.1f,%.1f ", x, y));
     }
 
     private void chart(double top, String name, String most, String stroke, String points) {

@@ -131,14 +131,14 @@ record CopyPlan(
     /** Whether a chosen fault applies to these kinds. If a kill is the only fault, the seed must pick a kind with failovers. */
     private static boolean suits(CopyDrillSettings settings, Kind source, Kind target) {
         boolean alone = settings.faults().size() == 1;
-        boolean standsStill = alone
+        boolean cannotFailOver = alone
                 && ((settings.faults().contains(CopyFault.KILL_SOURCE)
                                 && settings.source() == null
                                 && source == Kind.STANDALONE)
                         || (settings.faults().contains(CopyFault.KILL_TARGET)
                                 && settings.target() == null
                                 && target == Kind.STANDALONE));
-        return !standsStill && !fitting(settings, source, target).isEmpty();
+        return !cannotFailOver && !fitting(settings, source, target).isEmpty();
     }
 
     private static List<CopyFault> fitting(CopyDrillSettings settings, Kind source, Kind target) {

@@ -16,7 +16,7 @@ final class CopySide implements AutoCloseable {
 
     static final String PASSWORD = "drill";
     private static final int SHARDS = 3;
-    private static final String PATIENCE = "?connectTimeout=3s&socketTimeout=2s";
+    private static final String TIMEOUTS = "?connectTimeout=3s&socketTimeout=2s";
 
     private final String name;
     private final Kind kind;
@@ -72,7 +72,7 @@ final class CopySide implements AutoCloseable {
         String uri = deployment.uri();
         int name = uri.indexOf('#');
         String address = name < 0 ? uri : uri.substring(0, name);
-        return address + PATIENCE + (name < 0 ? "" : uri.substring(name));
+        return address + TIMEOUTS + (name < 0 ? "" : uri.substring(name));
     }
 
     Kind kind() {
@@ -160,7 +160,7 @@ final class CopySide implements AutoCloseable {
     }
 
     /** Whether the servers can tell the time at which a key expires. Redis 6.2 tells only the time that is left. */
-    boolean tellsExpiryTimes() {
+    boolean reportsExpiryTimes() {
         return !deployment.serverVersion().contains(" 6.");
     }
 

@@ -22,7 +22,7 @@ final class CopySource implements AutoCloseable {
     private final CopyDrillSettings settings;
     private final Waiter waiter;
     private final List<CopyLedger> ledgers = new CopyOnWriteArrayList<>();
-    private final @Nullable Witnesses witnesses;
+    private final @Nullable Witnesses knownValues;
     private volatile SideAndWriter now;
     private boolean rewritten;
 
@@ -31,7 +31,7 @@ final class CopySource implements AutoCloseable {
         this.plan = plan;
         this.settings = settings;
         this.waiter = waiter;
-        this.witnesses =
+        this.knownValues =
                 plan.refusal() == null ? null : new Witnesses(!plan.refusal().renamed());
         this.now = begin(plan.source());
     }
@@ -40,7 +40,7 @@ final class CopySource implements AutoCloseable {
         CopySide side =
                 CopySide.start("source", kind, plan.has(Trait.CUTS_LINKS), settings.serverBin(), plan.refusal());
         try {
-            CopyWorkload workload = new CopyWorkload(side.shards() > 1, settings.seed(), ledgers.size(), witnesses);
+            CopyWorkload workload = new CopyWorkload(side.shards() > 1, settings.seed(), ledgers.size(), knownValues);
             CopyWriter writer = new CopyWriter(side.uri(), workload, settings.rate(), waiter);
             ledgers.add(writer.ledger());
             return new SideAndWriter(side, writer);
@@ -57,8 +57,8 @@ final class CopySource implements AutoCloseable {
 
     /** Null if the source allows PSYNC. */
     @Nullable
-    Witnesses witnesses() {
-        return witnesses;
+    Witnesses knownValues() {
+        return knownValues;
     }
 
     CopyWriter writer() {
@@ -104,8 +104,8 @@ final class CopySource implements AutoCloseable {
 
     @Override
     public void close() {
-        if (witnesses != null) {
-            witnesses.close();
+        if (knownValues != null) {
+            knownValues.close();
         }
         now.close();
     }

@@ -239,7 +239,7 @@ final class CopyStriker {
         return owned.subList(first, Math.min(owned.size(), first + SLOTS));
     }
 
-    /** Slots of keys other than the fillers, so that a copy key by key has to read keys while they move. */
+    /** Slots of keys other than the fillers, so that the copier must read keys while they move. */
     private static List<Integer> busySlots(LocalServer primary) {
         return CopySide.keys(primary, "[^f]*").stream()
                 .map(SlotHash::getSlot)

@@ -34,7 +34,7 @@ final class CopyWorkload {
     private final boolean tagged;
     private final int source;
     private final SplittableRandom random;
-    private final @Nullable Witnesses witnesses;
+    private final @Nullable Witnesses knownValues;
     private long serial;
 
     CopyWorkload(boolean tagged, long seed, int source) {
@@ -44,10 +44,10 @@ final class CopyWorkload {
     /**
      * @param tagged whether keys of one group are to share a slot
      * @param source the number of the source within the drill, from 0; sources share some keys, but with different values
-     * @param witnesses null unless the source is copied key by key
+     * @param knownValues null unless the source is copied key by key
      */
-    CopyWorkload(boolean tagged, long seed, int source, @Nullable Witnesses witnesses) {
-        this.witnesses = witnesses;
+    CopyWorkload(boolean tagged, long seed, int source, @Nullable Witnesses knownValues) {
+        this.knownValues = knownValues;
         this.tagged = tagged;
         this.source = source;
         this.random = new SplittableRandom(seed ^ 0x5ca1ab1e ^ ((long) source << 32));
@@ -118,12 +118,12 @@ final class CopyWorkload {
     }
 
     boolean isKeywise() {
-        return witnesses != null;
+        return knownValues != null;
     }
 
     CopyWrite next() {
         int group = random.nextInt(GROUPS);
-        return witnesses == null ? usual(group) : keywise(group, witnesses);
+        return knownValues == null ? usual(group) : keywise(group, knownValues);
     }
 
     /** Adds values that a reader can judge, other databases, and PFCOUNT, which changes a key without a keyspace event. */

@@ -44,7 +44,7 @@ final class CopyWriter implements AutoCloseable {
     private final Lockstep source;
     private final CopyWorkload workload;
     private final CopyLedger ledger = new CopyLedger();
-    private final Semaphore turn = new Semaphore(1, true);
+    private final Semaphore batchPermit = new Semaphore(1, true);
     private final int rate;
     private final Waiter waiter;
     private final Map<String, Exclusive<String, String>> exclusives = new HashMap<>();
@@ -55,14 +55,14 @@ final class CopyWriter implements AutoCloseable {
     private volatile @Nullable RuntimeException failure;
 
     CopyWriter(String uri, CopyWorkload workload, int rate, Waiter waiter) {
-        this.source = connected(uri, new Witnessing(), waiter);
+        this.source = connected(uri, new LossListener(), waiter);
         this.workload = workload;
         this.rate = rate;
         this.waiter = waiter;
     }
 
     /** Notices when the source may have lost acknowledged writes, also in an unplanned failover on a busy machine. */
-    private final class Witnessing implements LockstepListener {
+    private final class LossListener implements LockstepListener {
         @Override
         public void onFailover(Failover failover) {
             mayHaveLost = true;
@@ -122,7 +122,7 @@ final class CopyWriter implements AutoCloseable {
         int size = workload.isKeywise() ? Math.min(KEYWISE_BATCH, rate / 10) : BATCH;
         try {
             for (long sent = 0; !stopped; sent += size) {
-                turn.acquire();
+                batchPermit.acquire();
                 try {
                     List<CopyWrite> batch = new ArrayList<>();
                     for (int i = 0; i < size; i++) {
@@ -130,7 +130,7 @@ final class CopyWriter implements AutoCloseable {
                     }
                     sendAll(batch);
                 } finally {
-                    turn.release();
+                    batchPermit.release();
                 }
                 long done = workload.isKeywise() ? ledger.countAcknowledged() - before : sent + size;
                 long due = begun + done * TimeUnit.SECONDS.toNanos(1) / rate;
@@ -265,22 +265,22 @@ final class CopyWriter implements AutoCloseable {
 
     /** Creates the consumer groups again, after a flush. */
     void renewGroups() throws InterruptedException {
-        rest();
+        pause();
         try {
             fill(CopyWorkload.GROUPS);
         } finally {
-            goOn();
+            resume();
         }
     }
 
-    /** Pauses until {@link #goOn}. Returns when every write has an outcome. */
-    void rest() throws InterruptedException {
-        turn.acquire();
+    /** Pauses until {@link #resume}. Returns when every write has an outcome. */
+    void pause() throws InterruptedException {
+        batchPermit.acquire();
     }
 
     /** Resumes after {@link #rest}. */
-    void goOn() {
-        turn.release();
+    void resume() {
+        batchPermit.release();
     }
 
     /** Stops, and returns when every write has an outcome, even if that is "unknown". */

@@ -159,7 +159,7 @@ final class DatabaseExecution implements AutoCloseable {
 
     private Map<Integer, Comeback> comebacks() {
         Map<Integer, Comeback> all = new LinkedHashMap<>();
-        pods.ours()
+        pods.lockstepCaches()
                 .forEach(cache -> all.put(cache, new Comeback(pods.finished(cache), pods.finished(subjects.size()))));
         return all;
     }

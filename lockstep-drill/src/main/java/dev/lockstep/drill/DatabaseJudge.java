@@ -10,7 +10,7 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Gathers what the parts of a finished database drill have recorded, and has each cache judged. */
+/** Gathers what the parts of a finished database drill have recorded, and judges each cache. */
 record DatabaseJudge(
         DatabaseDrillSettings settings,
         List<CachedSubject> subjects,
@@ -84,7 +84,7 @@ record DatabaseJudge(
                         ofPods.stream().map(fault -> new Span(fault.fromNanos(), fault.healedNanos())))
                 .toList();
         Map<String, List<RecoveryChecker.Work>> work = new LinkedHashMap<>();
-        pods.ours().forEach(cache -> work.put(subjects.get(cache).name(), pods.work(cache)));
+        pods.lockstepCaches().forEach(cache -> work.put(subjects.get(cache).name(), pods.work(cache)));
         return RecoveryChecker.check(striker.strikes(), others, pods.work(subjects.size()), work, end);
     }
 }

@@ -73,16 +73,16 @@ public record DatabaseResult(
         this(settings, lengthNanos, servers, load, failovers, faults, nodes, caches, List.of());
     }
 
-    private List<CacheResult> ours() {
+    private List<CacheResult> lockstepCaches() {
         return caches.stream().filter(cache -> !cache.isControl()).toList();
     }
 
     /** The worst verdict of Lockstep's caches, with the reasons of each. */
     public Verdict verdict() {
-        List<CacheResult> ours = ours();
+        List<CacheResult> ofLockstep = lockstepCaches();
         for (Verdict.Kind kind : List.of(Verdict.Kind.INVALID, Verdict.Kind.UNKNOWN)) {
             List<String> reasons = new ArrayList<>();
-            for (CacheResult cache : ours) {
+            for (CacheResult cache : ofLockstep) {
                 if (cache.verdict().kind() == kind) {
                     cache.verdict().reasons().forEach(reason -> reasons.add(cache.name() + ": " + reason));
                 }
@@ -96,14 +96,16 @@ public record DatabaseResult(
 
     /** The result in one sentence. */
     public String headline() {
-        long reads = ours().stream().mapToLong(cache -> cache.figures().reads()).sum();
-        String met = Words.number(reads) + " reads through " + Words.count(faults.size(), "fault") + " and "
+        long reads = lockstepCaches().stream()
+                .mapToLong(cache -> cache.figures().reads())
+                .sum();
+        String seen = Words.number(reads) + " reads through " + Words.count(faults.size(), "fault") + " and "
                 + Words.count(failovers, "failover");
         Verdict verdict = verdict();
         return switch (verdict.kind()) {
-            case VALID -> "Lockstep's caches agreed with the database as promised: " + met + "." + recovery();
+            case VALID -> "Lockstep's caches agreed with the database as promised: " + seen + "." + recovery();
             case INVALID ->
-                "Lockstep's caches broke their promise in " + met + ": " + String.join("; ", verdict.reasons()) + ".";
+                "Lockstep's caches broke their promise in " + seen + ": " + String.join("; ", verdict.reasons()) + ".";
             case UNKNOWN ->
                 "The drill did not see enough to say: " + verdict.reasons().get(0) + ".";
         };
@@ -120,7 +122,7 @@ public record DatabaseResult(
     }
 
     /** The longest extra delay of the cache's writers, over the faults that came alone and those after which they were late. */
-    private String later(CacheResult cache) {
+    private String extraDelay(CacheResult cache) {
         long most = -1;
         for (DatabaseOutage outage : outages) {
             Long back = outage.backNanos().get(cache.name());
@@ -138,16 +140,16 @@ public record DatabaseResult(
     public String controls() {
         return caches.stream()
                 .filter(CacheResult::isControl)
-                .map(cache -> cache.name() + ": " + met(cache) + ".")
+                .map(cache -> cache.name() + ": " + seen(cache) + ".")
                 .collect(Collectors.joining(" "));
     }
 
-    private static String met(CacheResult cache) {
-        String met = Arrays.stream(Disagreement.values())
+    private static String seen(CacheResult cache) {
+        String seen = Arrays.stream(Disagreement.values())
                 .filter(what -> found(cache, what) > 0)
                 .map(what -> what.counted(found(cache, what)))
                 .collect(Collectors.joining(", "));
-        return met.isEmpty() ? "nothing old" : met;
+        return seen.isEmpty() ? "nothing old" : seen;
     }
 
     /** The result as rows of a table, the verdicts first: a cell for each cache. */
@@ -168,7 +170,7 @@ public record DatabaseResult(
                 "writers back later than without a cache",
                 "The most after a fault of the database that came alone, or after which they were late. It should be under 2 s on an idle machine, and is no part of the verdict. Writers are back when each has"
                         + " finished two transactions and none stalls afterwards.",
-                this::later);
+                this::extraDelay);
         table.count(
                 "  transactions refused after that",
                 "Transactions that failed although those 2 s were over. No part of the verdict.",

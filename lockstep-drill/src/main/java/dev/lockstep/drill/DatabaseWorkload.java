@@ -13,8 +13,8 @@ final class DatabaseWorkload {
     static final int CONNECTIONS = 5;
     static final int READS_PER_SECOND = 25;
     /**
-     * Around a cut of one pod from Redis, the other reads so many times as much, and does not write. A commit that did not wait shows
-     * only until that pod reads the gate again, which each of its writers would do at once.
+     * While one pod is cut off from Redis, the other pod reads this many times as often, and does not write. If a writer fails to wait,
+     * the other pod gets old values only until it reads the gate again, and any write of its own would read the gate at once.
      */
     static final int RUSH = 4;
 

@@ -88,7 +88,7 @@ final class DrillDatabase implements AutoCloseable {
 
     private void createTables(int caches) {
         try {
-            Class<?> release = older == null ? CachedDatabase.class : older.its(CachedDatabase.class);
+            Class<?> release = older == null ? CachedDatabase.class : older.classFor(CachedDatabase.class);
             String script = Reflection.call(release, "migration", DataSources.none(pair.url()))
                     .toString()
                     .replaceAll("(?m)^--.*$", "");
@@ -124,7 +124,7 @@ final class DrillDatabase implements AutoCloseable {
         return file == null ? null : file.toString();
     }
 
-    /** The way of the pod with this number to the database. */
+    /** The address through which this pod reaches the database. */
     DatabaseRoute route(int pod) {
         return routes.get(pod - 1);
     }
@@ -156,7 +156,7 @@ final class DrillDatabase implements AutoCloseable {
         }
     }
 
-    /** The pods take turns. A release that cannot tell a replica is spared, since it would spoil the cache for both. */
+    /** The pods take turns. The drill spares a release that cannot recognize a replica, since it would cache old values for both pods. */
     private int stalePod(long seed) {
         return older != null && !older.knowsReplicas()
                 ? Pods.OLDER + 1

@@ -200,9 +200,9 @@ public record DrillSettings(
         return new DrillSettings(topology, seed, isStory, duration, faults, load, serverBin, other);
     }
 
-    static void require(boolean met, String otherwise) {
-        if (!met) {
-            throw new IllegalArgumentException(otherwise);
+    static void require(boolean holds, String refusal) {
+        if (!holds) {
+            throw new IllegalArgumentException(refusal);
         }
     }
 

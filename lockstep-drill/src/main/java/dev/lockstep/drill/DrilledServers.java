@@ -32,7 +32,7 @@ final class DrilledServers implements AutoCloseable {
     private final Placement placement;
     private @Nullable Addresses addresses;
     private volatile long origin;
-    private long shown;
+    private long progressShownAt;
 
     private DrilledServers(
             DrillSettings.Topology topology,
@@ -111,9 +111,9 @@ final class DrilledServers implements AutoCloseable {
     /** Reports progress once a second at most. {@code calls} gets the nanoseconds since the last report. */
     void reportProgress(long length, LongFunction<List<DrillListener.Calls>> calls) {
         long now = now();
-        if (now - shown >= SECOND) {
-            long since = now - shown;
-            shown = now;
+        if (now - progressShownAt >= SECOND) {
+            long since = now - progressShownAt;
+            progressShownAt = now;
             listener.onProgress(new DrillListener.Progress(now, length, observed.primaries(), calls.apply(since)));
         }
     }

@@ -53,7 +53,7 @@ final class EmptySource {
      */
     void strike(LocalServer primary, Strike strike, Killing killing) throws InterruptedException {
         CopyWriter writer = source.writer();
-        writer.rest();
+        writer.pause();
         try {
             Map<String, Held> before = CopyContents.of(source.side());
             waiter.await(() -> lost(before).isEmpty(), BOUND, "the target holds what the source does");
@@ -71,7 +71,7 @@ final class EmptySource {
             source.fill(); // otherwise later faults would find little data
         } finally {
             copier.loss(Copier.Loss.ACCEPTED);
-            writer.goOn();
+            writer.resume();
         }
     }
 

@@ -136,7 +136,7 @@ final class FaultLoop {
         progress.accept(text(fault));
     }
 
-    /** A pause that is to begin just before another fault waits for as long as that fault must. */
+    /** If a pause is to begin just before another fault, it waits until that fault can begin too. */
     private boolean waitsForNext(Schedule.Step step) {
         return step.fault().kind() == FaultKind.PAUSE_APP
                 && due.stream()

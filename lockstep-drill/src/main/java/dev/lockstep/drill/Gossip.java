@@ -40,7 +40,7 @@ record Gossip(int nodes, Set<Integer> owners, String trouble) {
     }
 
     /** The same view, for a node that reports the cluster as down. */
-    Gossip refusing() {
+    Gossip withClusterDown() {
         return new Gossip(nodes, owners, trouble.isEmpty() ? "the cluster is down" : "the cluster is down, " + trouble);
     }
 
@@ -51,7 +51,7 @@ record Gossip(int nodes, Set<Integer> owners, String trouble) {
 
     /** Parses {@code host:port@busport}, which may have more after a comma. */
     private static int port(String address) {
-        String told = address.split(",", 2)[0].split("@", 2)[0];
-        return Integer.parseInt(told.substring(told.lastIndexOf(':') + 1));
+        String hostAndPort = address.split(",", 2)[0].split("@", 2)[0];
+        return Integer.parseInt(hostAndPort.substring(hostAndPort.lastIndexOf(':') + 1));
     }
 }

@@ -67,16 +67,16 @@ final class Headline {
     static String controls(DrillResult result) {
         List<String> sentences = new ArrayList<>();
         for (ClientResult control : result.clients().subList(1, result.clients().size())) {
-            List<String> met = new ArrayList<>();
+            List<String> seen = new ArrayList<>();
             for (Finding finding : control.findings()) {
                 if (!finding.violations().isEmpty()) {
-                    met.add(Words.number(finding.violations().size()) + " × "
+                    seen.add(Words.number(finding.violations().size()) + " × "
                             + finding.anomaly().title());
                 }
             }
-            met.add(Words.count(control.figures().callsFailed(), "failed call"));
-            met.add(Words.millis(control.figures().writes().stall()) + " without a write");
-            sentences.add(control.name() + ", at the same time on the same servers: " + String.join(", ", met) + ".");
+            seen.add(Words.count(control.figures().callsFailed(), "failed call"));
+            seen.add(Words.millis(control.figures().writes().stall()) + " without a write");
+            sentences.add(control.name() + ", at the same time on the same servers: " + String.join(", ", seen) + ".");
         }
         return String.join(" ", sentences);
     }

@@ -16,17 +16,17 @@ import java.util.stream.IntStream;
 final class History {
     private final List<Key> keys;
     private final List<RecordedCall> calls;
-    private final List<ReportedRollback> told;
+    private final List<ReportedRollback> rollbacks;
     private final Map<String, Long> lost;
     private final List<ClientReports.Emptied> emptied;
-    private final boolean tellsUnconfirmed;
+    private final boolean reportsUnconfirmed;
     private final Map<Promise, String> unkept;
     private final List<PrimaryChange> changes;
     private final Map<Integer, long[]> finals;
     private final Placement placement;
     private final ApplicationPauses pauses;
 
-    /** Of an application that was never frozen. */
+    /** For an application that was never frozen. */
     History(
             List<Key> keys,
             List<RecordedCall> calls,
@@ -53,23 +53,23 @@ final class History {
         this.keys = List.copyOf(keys);
         this.calls = sorted(calls, Comparator.comparingLong(RecordedCall::invoked));
         this.placement = placement;
-        List<ReportedRollback> everyTold = new ArrayList<>(reports.sessions());
+        List<ReportedRollback> all = new ArrayList<>(reports.sessions());
         for (RecordedCall call : calls) {
-            if (call.op().isSessionRead() && call.outcome().kind() == Outcome.Kind.TOLD) {
-                everyTold.addAll(toldBy(call));
+            if (call.op().isSessionRead() && call.outcome().kind() == Outcome.Kind.ROLLED_BACK) {
+                all.addAll(reportedBy(call));
             }
         }
         this.lost = reports.lost();
         this.emptied = reports.emptied();
-        this.tellsUnconfirmed = reports.unconfirmed();
+        this.reportsUnconfirmed = reports.unconfirmed();
         this.unkept = reports.unkept();
-        this.told = sorted(everyTold, Comparator.comparingLong(ReportedRollback::at));
+        this.rollbacks = sorted(all, Comparator.comparingLong(ReportedRollback::at));
         this.changes = sorted(changes, Comparator.comparingLong(PrimaryChange::after));
         this.finals = Map.copyOf(finals);
     }
 
     /** A refused read reports a rollback for every shard that may have its key. */
-    private List<ReportedRollback> toldBy(RecordedCall read) {
+    private List<ReportedRollback> reportedBy(RecordedCall read) {
         return IntStream.range(0, placement.shards())
                 .filter(shard -> placement.mayHold(shard, key(read).slot(), read.invoked(), read.returned()))
                 .mapToObj(shard ->
@@ -99,16 +99,16 @@ final class History {
     }
 
     /** The reported rollbacks in time order, including those that a refused read reported. */
-    List<ReportedRollback> told() {
-        return told;
+    List<ReportedRollback> rollbacks() {
+        return rollbacks;
     }
 
     /** How many acknowledged writes to a key the client has reported as lost. */
-    long toldLost(Key key) {
+    long reportedLost(Key key) {
         return lost.getOrDefault(key.name(), 0L);
     }
 
-    /** The promises of which the client said at its start that they do not hold, each with its reason. */
+    /** The promises that the client declined at its start, each with its reason. */
     Map<Promise, String> unkept() {
         return unkept;
     }
@@ -118,12 +118,12 @@ final class History {
     }
 
     /** Whether the client reports durable writes that too few replicas hold. */
-    boolean tellsUnconfirmed() {
-        return tellsUnconfirmed;
+    boolean reportsUnconfirmed() {
+        return reportsUnconfirmed;
     }
 
     /** Whether the client reported, after this write began, that the write's shard may have lost even fully replicated data. */
-    boolean toldEmptied(RecordedCall write) {
+    boolean reportedEmptied(RecordedCall write) {
         return emptied.stream()
                 .anyMatch(notice -> write.invoked() <= notice.at()
                         && placement.mayHold(notice.shard(), key(write).slot(), write.invoked(), notice.at()));

@@ -60,13 +60,13 @@ final class Judge {
     private static Verdict verdict(
             History history, List<Finding> findings, Conditions conditions, long readsByReplica) {
         List<String> broken = new ArrayList<>();
-        List<String> unseen = new ArrayList<>();
+        List<String> doubts = new ArrayList<>();
         for (Finding finding : findings) {
             int count = finding.violations().size();
             if (count > 0) {
                 broken.add(finding.anomaly().title() + ": " + count + " of " + finding.judged() + " judged");
             } else if (finding.judged() == 0) {
-                unseen.add("No call could show whether this happens: "
+                doubts.add("No call could show whether this happens: "
                         + finding.anomaly().title());
             }
         }
@@ -74,7 +74,7 @@ final class Judge {
             return new Verdict(Verdict.Kind.INVALID, broken);
         }
         if (conditions.problem() != null) {
-            unseen.add(conditions.problem());
+            doubts.add(conditions.problem());
         }
         for (FaultWindow fault : conditions.faults()) {
             List<RecordedCall> within = history.calls().stream()
@@ -86,23 +86,23 @@ final class Judge {
                     .count();
             int share = FaultLoop.CALLS_PER_FAULT / history.placement().shards();
             if (within.size() < FaultLoop.CALLS_PER_FAULT) {
-                unseen.add("Only " + within.size() + " calls fell into the fault \"" + fault.text() + "\"; "
+                doubts.add("Only " + within.size() + " calls fell into the fault \"" + fault.text() + "\"; "
                         + FaultLoop.CALLS_PER_FAULT + " are needed");
             } else if (concerned < share) {
-                unseen.add("Only " + concerned + " calls of its shard fell into the fault \"" + fault.text() + "\"; "
+                doubts.add("Only " + concerned + " calls of its shard fell into the fault \"" + fault.text() + "\"; "
                         + share + " are needed");
             }
         }
         if (conditions.behindAddress() && !wroteAfterTheFaults(history, conditions)) {
-            unseen.add("No write succeeded after the last fault, although the address led to the primary");
+            doubts.add("No write succeeded after the last fault, although the address led to the primary");
         }
         if (conditions.replicaWasUp() && readsByReplica == 0 && history.claims(Promise.REPLICA_READS)) {
-            unseen.add("No read was served by a replica, although one was up");
+            doubts.add("No read was served by a replica, although one was up");
         }
         for (Map.Entry<Key.Type, Long> missing : unread(history).entrySet()) {
-            unseen.add(missing.getValue() + " keys (" + missing.getKey() + ") could not be read after the last call");
+            doubts.add(missing.getValue() + " keys (" + missing.getKey() + ") could not be read after the last call");
         }
-        return new Verdict(unseen.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, unseen);
+        return new Verdict(doubts.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, doubts);
     }
 
     /** A client that stays on a demoted primary still gets its reads answered, so the number of calls does not show it. */

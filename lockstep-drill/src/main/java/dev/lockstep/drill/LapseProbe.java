@@ -17,7 +17,7 @@ import java.util.function.LongSupplier;
  */
 final class LapseProbe {
 
-    /** Writes only in the history that the caller knows, so that the time that survived is still there if a reply gets lost. */
+    /** Writes only if the replication ID is the expected one. So a failover keeps the last surviving time, even if a reply gets lost. */
     private static final String BEAT = """
             local history = string.match(redis.call('INFO', 'replication'), 'master_replid:(%x+)')
             if history == ARGV[1] then redis.call('SET', KEYS[1], ARGV[2]) end

@@ -86,7 +86,7 @@ final class LettuceSubject implements Subject {
     }
 
     @Override
-    public List<ReportedRollback> told() {
+    public List<ReportedRollback> rollbacks() {
         return List.of();
     }
 

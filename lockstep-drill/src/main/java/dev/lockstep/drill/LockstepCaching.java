@@ -72,7 +72,7 @@ class LockstepCaching implements Caching {
 
     @Override
     public void afterCommit(Changed changed) throws Exception {
-        untilRedisTakes(() -> {
+        untilRedisAccepts(() -> {
             changes(changed).afterCommit();
             return changed;
         });
@@ -91,7 +91,7 @@ class LockstepCaching implements Caching {
     }
 
     /** Repeats a notification until Redis accepts it, as an application would. */
-    static void untilRedisTakes(Callable<?> change) throws Exception {
+    static void untilRedisAccepts(Callable<?> change) throws Exception {
         while (true) {
             try {
                 change.call();

@@ -44,14 +44,14 @@ final class LockstepSubject implements Subject {
     private final Context context;
     private final Lockstep cache;
     private final Map<Promise, String> unkept;
-    private final RollbackLog told;
+    private final RollbackLog rollbackLog;
     private final NearCache<String, String> shared;
     private final Map<String, Long> lost = new ConcurrentHashMap<>();
     private final List<ClientReports.Emptied> emptied = new CopyOnWriteArrayList<>();
 
     LockstepSubject(Context context) {
         this.context = context;
-        this.told = new RollbackLog();
+        this.rollbackLog = new RollbackLog();
         Deployment deployment = Deployment.parse(context.uri()).toBuilder()
                 .seeds(context.uris().stream()
                         .flatMap(uri -> Deployment.parse(uri).seeds().stream())
@@ -62,7 +62,7 @@ final class LockstepSubject implements Subject {
                 .listener(new LockstepListener() {
                     @Override
                     public void onRollback(Rollback rollback) {
-                        told.told(
+                        rollbackLog.reported(
                                 rollback.session(),
                                 context.shardNumber().applyAsInt(rollback.shard()),
                                 context.clock().getAsLong());
@@ -79,7 +79,7 @@ final class LockstepSubject implements Subject {
                     }
                 })
                 .connect();
-        // Servers that the drill names itself lack nothing, so there no claim excuses anything.
+        // Without an endpoint the servers offer all that Lockstep needs, so it is held to every promise.
         this.unkept = context.endpoint() == null ? Map.of() : Map.copyOf(cache.unkeptPromises());
         this.shared = NearCache.over(cache.session(), NEAR);
     }
@@ -181,7 +181,7 @@ final class LockstepSubject implements Subject {
 
         OwnSession(Actor actor) {
             this.actor = actor;
-            told.began(session, actor.session(), context.clock().getAsLong());
+            rollbackLog.began(session, actor.session(), context.clock().getAsLong());
             this.views = views();
         }
 
@@ -200,8 +200,8 @@ final class LockstepSubject implements Subject {
             SessionToken token = SessionToken.parse(session.token().toString());
             long begins = context.clock().getAsLong();
             dev.lockstep.client.Session next = cache.newSession(token);
-            told.ended(session, context.clock().getAsLong());
-            told.began(next, actor.session(), begins);
+            rollbackLog.ended(session, context.clock().getAsLong());
+            rollbackLog.began(next, actor.session(), begins);
             session = next;
             views.near().close();
             views = views();
@@ -241,7 +241,7 @@ final class LockstepSubject implements Subject {
     @Override
     public Outcome outcome(RuntimeException failure) {
         if (failure instanceof StaleReadException) {
-            return new Outcome(Outcome.Kind.TOLD, "StaleReadException");
+            return new Outcome(Outcome.Kind.ROLLED_BACK, "StaleReadException");
         }
         if (failure instanceof NotSentException) {
             return new Outcome(Outcome.Kind.NOT_APPLIED, failure.getClass().getSimpleName());
@@ -267,8 +267,8 @@ final class LockstepSubject implements Subject {
     }
 
     @Override
-    public List<ReportedRollback> told() {
-        return told.all();
+    public List<ReportedRollback> rollbacks() {
+        return rollbackLog.all();
     }
 
     @Override

@@ -29,12 +29,12 @@ final class LossChecker implements Checker {
     @Override
     public List<Finding> check(History history) {
         List<Violation> broken = new ArrayList<>();
-        List<Violation> untold = new ArrayList<>();
+        List<Violation> unreported = new ArrayList<>();
         List<Violation> madeUp = new ArrayList<>();
         LossWindows losses = new LossWindows(history);
         boolean reports = history.claims(Promise.LOSSES_REPORTED);
         Predicate<RecordedCall> excused =
-                write -> history.toldEmptied(write) || (!reports && losses.fellIntoFailover(write));
+                write -> history.reportedEmptied(write) || (!reports && losses.fellIntoFailover(write));
         long confirmed = 0;
         long acknowledged = 0;
         for (Acknowledged writes : Acknowledged.of(history)) {
@@ -51,19 +51,19 @@ final class LossChecker implements Checker {
                                     + Words.at(write.returned()) + " and is not in " + key.name()));
                 }
             }
-            long told = history.toldLost(key);
-            if (told < toBeTold(writes, excused)) {
-                untold.add(new Violation(
+            long reported = history.reportedLost(key);
+            if (reported < mustReport(writes, excused)) {
+                unreported.add(new Violation(
                         Anomaly.LOSS_NOT_REPORTED,
                         gone.get(gone.size() - 1).returned(),
-                        "Of " + key.name() + " " + gone.size() + " acknowledged writes are gone, and " + told
+                        "Of " + key.name() + " " + gone.size() + " acknowledged writes are gone, and " + reported
                                 + " were reported as lost" + (reports ? "" : "; no failover can have lost them all")));
             }
-            if (told > gone.size() && history.changes().isEmpty()) {
+            if (reported > gone.size() && history.changes().isEmpty()) {
                 madeUp.add(new Violation(
                         Anomaly.LOSS_MADE_UP,
                         0,
-                        "Of " + key.name() + " " + told + " writes were reported as lost, and " + gone.size()
+                        "Of " + key.name() + " " + reported + " writes were reported as lost, and " + gone.size()
                                 + " are gone, while no primary was replaced"));
             }
             acknowledged += writes.count();
@@ -73,12 +73,12 @@ final class LossChecker implements Checker {
         }
         return List.of(
                 new Finding(Anomaly.CONFIRMED_WRITE_LOST, confirmed, broken),
-                new Finding(Anomaly.LOSS_NOT_REPORTED, acknowledged, untold),
+                new Finding(Anomaly.LOSS_NOT_REPORTED, acknowledged, unreported),
                 new Finding(Anomaly.LOSS_MADE_UP, acknowledged, madeUp));
     }
 
     /** How many of the lost writes the client must have reported. For a counter, it is unknown which writes are the lost ones. */
-    private static long toBeTold(Acknowledged writes, Predicate<RecordedCall> excused) {
+    private static long mustReport(Acknowledged writes, Predicate<RecordedCall> excused) {
         if (writes.isList()) {
             return writes.gone().stream().filter(excused.negate()).count();
         }

@@ -23,7 +23,7 @@ final class LossWindows {
     /* A failover during a slot move may undo the move, or lose keys that had just arrived. The source may return with keys that had
      * left, and the target without keys that had come. Other nodes may not know yet of a move that ended less than this long before
      * the new primary was seen, which is about 2 s after the old one failed. */
-    private static final long UNHEARD_NANOS = 3_000_000_000L;
+    private static final long GOSSIP_NANOS = 3_000_000_000L;
 
     private record Window(int shard, long changeBegan, long from, long to) {}
 
@@ -112,8 +112,8 @@ final class LossWindows {
     }
 
     /** By when every node has heard that the move is over. */
-    private static long heard(Placement.Move move) {
-        return move.ended() == Long.MAX_VALUE ? move.ended() : move.ended() + UNHEARD_NANOS;
+    private static long knownToAll(Placement.Move move) {
+        return move.ended() == Long.MAX_VALUE ? move.ended() : move.ended() + GOSSIP_NANOS;
     }
 
     /**
@@ -126,9 +126,9 @@ final class LossWindows {
                 for (int i = 0; i < changes.size(); i++) {
                     PrimaryChange change = changes.get(i);
                     boolean concerned = change.shard() == move.from() || change.shard() == move.to();
-                    boolean met = change.after() >= move.began() && change.before() <= heard(move);
+                    boolean overlaps = change.after() >= move.began() && change.before() <= knownToAll(move);
                     if (concerned
-                            && met
+                            && overlaps
                             && change.before() <= readEnds
                             && confirmed <= Math.max(windows.get(i).to, move.ended())) {
                         return true;

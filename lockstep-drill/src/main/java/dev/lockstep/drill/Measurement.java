@@ -32,13 +32,13 @@ final class Measurement {
                 writes.stream().mapToLong(its -> its.gone().size()).sum(),
                 writes.stream()
                         .mapToLong(its -> Math.max(
-                                0, history.toldLost(its.key()) - its.gone().size()))
+                                0, history.reportedLost(its.key()) - its.gone().size()))
                         .sum(),
                 readsByReplica,
-                history.told().size(),
+                history.rollbacks().size(),
                 times(history, lengthNanos, op -> !op.isRead()),
                 times(history, lengthNanos, Op::isRead),
-                history.tellsUnconfirmed() ? unconfirmed : -1);
+                history.reportsUnconfirmed() ? unconfirmed : -1);
     }
 
     private static boolean isUnconfirmed(RecordedCall call) {

@@ -41,7 +41,7 @@ final class ObservedShard {
     }
 
     private final int shard;
-    private final Map<String, NodeStates> lanes = new TreeMap<>();
+    private final Map<String, NodeStates> statesByNode = new TreeMap<>();
     private final List<PrimaryChange> changes = new ArrayList<>();
 
     @Nullable
@@ -53,42 +53,42 @@ final class ObservedShard {
         this.shard = shard;
     }
 
-    private NodeStates lane(String node) {
-        return lanes.computeIfAbsent(node, name -> {
-            NodeStates lane = new NodeStates();
-            lane.become(NodeLane.State.DOWN, 0);
-            return lane;
+    private NodeStates statesOf(String node) {
+        return statesByNode.computeIfAbsent(node, name -> {
+            NodeStates states = new NodeStates();
+            states.become(NodeLane.State.DOWN, 0);
+            return states;
         });
     }
 
     /** The node answered. */
     synchronized void answered(String node, ReplicationInfo info, long asked, long answered) {
-        NodeStates lane = lane(node);
-        lane.info = info;
+        NodeStates states = statesOf(node);
+        states.info = info;
         if (info.role() == Role.REPLICA) {
             boolean inStep = info.linkUp() && !info.syncInProgress();
-            lane.become(inStep ? NodeLane.State.REPLICA : NodeLane.State.CATCHING_UP, answered);
-            lane.before = asked;
+            states.become(inStep ? NodeLane.State.REPLICA : NodeLane.State.CATCHING_UP, answered);
+            states.before = asked;
             steppedDown(node, answered);
             return;
         }
-        String told = info.position().history();
-        if (!node.equals(primary) || !told.equals(history)) {
+        String itsHistory = info.position().history();
+        if (!node.equals(primary) || !itsHistory.equals(history)) {
             if (!takesOver(info)) {
-                lane.become(NodeLane.State.OUSTED, answered);
+                states.become(NodeLane.State.OUSTED, answered);
                 return;
             }
             if (primary != null) {
-                changes.add(new PrimaryChange(shard, lane.before, answered, primary, node));
+                changes.add(new PrimaryChange(shard, states.before, answered, primary, node));
             }
             primary = node;
-            history = told;
+            history = itsHistory;
             steppedDown(node, answered);
         }
-        lane.become(NodeLane.State.PRIMARY, answered);
-        lane.before = asked;
+        states.become(NodeLane.State.PRIMARY, answered);
+        states.before = asked;
         // Any other node that still claims to be the primary has been replaced.
-        lanes.forEach((name, other) -> {
+        statesByNode.forEach((name, other) -> {
             if (!name.equals(node) && other.state == NodeLane.State.PRIMARY) {
                 other.become(NodeLane.State.OUSTED, answered);
             }
@@ -101,13 +101,13 @@ final class ObservedShard {
 
     /** A node that says it is primary is the primary if it continues the history, or if no other primary is up. */
     private boolean takesOver(ReplicationInfo info) {
-        NodeStates known = primary == null ? null : lanes.get(primary);
+        NodeStates known = primary == null ? null : statesByNode.get(primary);
         return known == null || known.state != NodeLane.State.PRIMARY || history.equals(info.parentHistory());
     }
 
     /** The node did not answer, and why. */
     synchronized void silent(String node, NodeLane.State state, long at) {
-        lane(node).become(state, at);
+        statesOf(node).become(state, at);
     }
 
     /** The present primary, or the last one while there is none; null before the first one was seen. */
@@ -116,14 +116,14 @@ final class ObservedShard {
     }
 
     synchronized boolean isPrimaryUp() {
-        NodeStates lane = primary == null ? null : lanes.get(primary);
-        return lane != null && lane.state == NodeLane.State.PRIMARY;
+        NodeStates states = primary == null ? null : statesByNode.get(primary);
+        return states != null && states.state == NodeLane.State.PRIMARY;
     }
 
     /** The nodes that are in one state now. */
     synchronized List<String> nodes(NodeLane.State state) {
-        return lanes.entrySet().stream()
-                .filter(lane -> lane.getValue().state == state)
+        return statesByNode.entrySet().stream()
+                .filter(states -> states.getValue().state == state)
                 .map(Map.Entry::getKey)
                 .toList();
     }
@@ -135,11 +135,11 @@ final class ObservedShard {
             return false;
         }
         for (String node : nodePorts.keySet()) {
-            NodeStates lane = lanes.get(node);
-            if (lane == null || lane.info == null) {
+            NodeStates states = statesByNode.get(node);
+            if (states == null || states.info == null) {
                 return false;
             }
-            boolean follows = lane.state == NodeLane.State.REPLICA && followedBy(node) == port;
+            boolean follows = states.state == NodeLane.State.REPLICA && followedBy(node) == port;
             if (!node.equals(primary) && !follows) {
                 return false;
             }
@@ -149,8 +149,8 @@ final class ObservedShard {
 
     /** The port of the primary that this node followed when it last answered; -1 if it was not a replica. */
     synchronized int followedBy(String node) {
-        NodeStates lane = lanes.get(node);
-        ReplicationInfo info = lane == null ? null : lane.info;
+        NodeStates states = statesByNode.get(node);
+        ReplicationInfo info = states == null ? null : states.info;
         return info == null || info.role() != Role.REPLICA || info.primary() == null
                 ? -1
                 : info.primary().port();
@@ -163,10 +163,10 @@ final class ObservedShard {
     /** The states of every node up to the given time. */
     synchronized List<NodeLane> lanes(long until) {
         List<NodeLane> all = new ArrayList<>();
-        lanes.forEach((name, lane) -> {
-            List<NodeLane.Span> spans = new ArrayList<>(lane.spans);
-            if (lane.state != null && until > lane.since) {
-                spans.add(new NodeLane.Span(lane.state, lane.since, until));
+        statesByNode.forEach((name, states) -> {
+            List<NodeLane.Span> spans = new ArrayList<>(states.spans);
+            if (states.state != null && until > states.since) {
+                spans.add(new NodeLane.Span(states.state, states.since, until));
             }
             all.add(new NodeLane(name, spans));
         });

@@ -26,13 +26,13 @@ final class OlderCaching implements Caching {
 
     OlderCaching(OlderRelease release, ProcessSetup setup, Agreement agreement) throws Exception {
         this.release = release;
-        Object builder = call(release.its(Lockstep.class), "builder", setup.redis());
+        Object builder = call(release.classFor(Lockstep.class), "builder", setup.redis());
         redis = call(call(builder, "clientResources", setup.resources()), "connect");
         // The cache's own connections bypass the pool. Otherwise 41eb44d's writers stall after a database fault.
-        Object database = call(release.its(CachedDatabase.class), "of", redis, setup.pool(), setup.database());
+        Object database = call(release.classFor(CachedDatabase.class), "of", redis, setup.pool(), setup.database());
         Object loader = Proxy.newProxyInstance(
                 release,
-                new Class<?>[] {release.its(Loader.class)},
+                new Class<?>[] {release.classFor(Loader.class)},
                 (proxy, method, arguments) -> call(setup.loader(), method.getName(), arguments));
         for (CacheKind kind : CacheKind.values()) {
             caches.put(kind, call(database, "cache", kind.cacheName(setup.name()), loader, spec(agreement, kind)));
@@ -40,8 +40,8 @@ final class OlderCaching implements Caching {
     }
 
     private Object spec(Agreement agreement, CacheKind kind) throws Exception {
-        Object text = call(release.its(CacheSpec.class), "of", call(release.its(ValueCodec.class), "text"));
-        Object plain = call(text, "agreement", call(release.its(Agreement.class), "valueOf", agreement.name()));
+        Object text = call(release.classFor(CacheSpec.class), "of", call(release.classFor(ValueCodec.class), "text"));
+        Object plain = call(text, "agreement", call(release.classFor(Agreement.class), "valueOf", agreement.name()));
         return switch (kind) {
             case PLAIN -> plain;
             case NEAR -> call(plain, "near", CacheKind.NEAR_ENTRIES, CacheKind.LEASE);
@@ -71,11 +71,11 @@ final class OlderCaching implements Caching {
 
     @Override
     public void afterCommit(Changed changed) throws Exception {
-        LockstepCaching.untilRedisTakes(() -> call(changes(changed), "afterCommit"));
+        LockstepCaching.untilRedisAccepts(() -> call(changes(changed), "afterCommit"));
     }
 
     private Object changes(Changed changed) throws Exception {
-        Object changes = release.its(Changes.class).getConstructor().newInstance();
+        Object changes = release.classFor(Changes.class).getConstructor().newInstance();
         for (Map.Entry<CacheKind, Object> cache : caches.entrySet()) {
             if (changed.all()) {
                 call(changes, "addAll", cache.getValue());

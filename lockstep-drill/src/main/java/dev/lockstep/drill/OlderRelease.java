@@ -30,13 +30,13 @@ final class OlderRelease extends URLClassLoader {
         return name.startsWith("dev/lockstep/") ? findResource(name) : super.getResource(name);
     }
 
-    /** Whether it asks which server has answered a load. The first release does not, and keeps a replica's answer for everybody. */
+    /** Whether this release checks which server has answered a load. The first release does not, and caches a replica's answers. */
     boolean knowsReplicas() {
         return findResource("dev/lockstep/readthrough/DatabasePrimary.class") != null;
     }
 
     /** The older release's class of the same name. */
-    Class<?> its(Class<?> type) throws ClassNotFoundException {
+    Class<?> classFor(Class<?> type) throws ClassNotFoundException {
         return loadClass(type.getName());
     }
 }

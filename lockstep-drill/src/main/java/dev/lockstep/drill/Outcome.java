@@ -19,7 +19,7 @@ record Outcome(Kind kind, String failure) implements Serializable {
         /** A durable write was executed, and the client reported that too few replicas hold it yet. */
         UNCONFIRMED,
         /** The client refused a read, and so reported that what the session had seen no longer exists. */
-        TOLD
+        ROLLED_BACK
     }
 
     static final Outcome OK = new Outcome(Kind.OK, "");

@@ -22,7 +22,7 @@ import java.util.stream.Stream;
  * proxies through which the servers reach each other, and may be a shell's foreground job, or somebody else's program. Thread-safe.
  *
  * @param <P> the program
- * @param <S> what it tells of each of its parts
+ * @param <S> the status that it reports for each of its parts
  */
 final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable {
     private static final Duration LONGEST_ORDER = Duration.ofMinutes(5);
@@ -88,9 +88,9 @@ final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable {
         }
     }
 
-    private void end(Throwable sign) {
+    private void end(Throwable cause) {
         ended.complete(new PodMain.Reply(
-                null, "Pod " + number + " has ended, or cannot be understood (" + sign + "). See its output above"));
+                null, "Pod " + number + " has ended, or cannot be understood (" + cause + "). See its output above"));
     }
 
     int number() {
@@ -128,7 +128,7 @@ final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable {
     }
 
     /**
-     * The last status of each part that the pod has told.
+     * The last status that the pod has reported for each part.
      *
      * @throws IllegalStateException if it has ended
      */

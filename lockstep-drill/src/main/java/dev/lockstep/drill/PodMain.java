@@ -20,7 +20,7 @@ final class PodMain<P extends PodMain.Program<?>> {
 
     /** What runs in a pod. One thread gives it orders. */
     interface Program<S> {
-        /** Of each of its parts that is connected. Another thread asks for it. */
+        /** The status of each connected part. Another thread calls this. */
         List<S> status() throws Exception;
     }
 
@@ -52,16 +52,16 @@ final class PodMain<P extends PodMain.Program<?>> {
                 .asSubclass(Program.class)
                 .getDeclaredConstructor()
                 .newInstance();
-        new PodMain<>(program, output).obey();
+        new PodMain<>(program, output).serve();
     }
 
     @SuppressWarnings("unchecked")
-    private void obey() {
+    private void serve() {
         Thread.setDefaultUncaughtExceptionHandler((thread, e) -> {
             e.printStackTrace();
             Runtime.getRuntime().halt(1); // the history of a pod that has lost a thread proves nothing
         });
-        new Thread(this::tellStatus, "drill-status").start();
+        new Thread(this::keepSendingStatus, "drill-status").start();
         Executor orders = Executors.newSingleThreadExecutor();
         try (ObjectInputStream input = new ObjectInputStream(new BufferedInputStream(System.in))) {
             while (true) {
@@ -81,12 +81,12 @@ final class PodMain<P extends PodMain.Program<?>> {
         } catch (Exception e) {
             String why = e.getMessage() == null ? e.toString() : e.getMessage();
             Throwable cause = e.getCause();
-            boolean isTold = cause == null || why.contains(String.valueOf(cause.getMessage()));
-            return new Reply(null, isTold ? why : why + ": " + cause);
+            boolean includesCause = cause == null || why.contains(String.valueOf(cause.getMessage()));
+            return new Reply(null, includesCause ? why : why + ": " + cause);
         }
     }
 
-    private void tellStatus() {
+    private void keepSendingStatus() {
         try {
             while (true) {
                 sendStatus();

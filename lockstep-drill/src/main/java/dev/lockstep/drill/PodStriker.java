@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * Causes the faults that strike one pod, one at a time, while Redis has its own.
  *
  * <p>The first comes before any other fault, and cuts a pod off from Redis. Its writers then close the gate while the other pod still
- * gets hits, which is what a writer's wait is for. During a fault of Redis both pods would lose their hits at once.
+ * gets hits. That tests whether writers wait before they commit. During a fault of Redis both pods would lose their hits at once.
  */
 final class PodStriker implements AutoCloseable {
 

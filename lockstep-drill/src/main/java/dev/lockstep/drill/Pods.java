@@ -123,7 +123,7 @@ final class Pods implements AutoCloseable {
     }
 
     /** The numbers of Lockstep's caches. */
-    IntStream ours() {
+    IntStream lockstepCaches() {
         return IntStream.range(0, subjects.size())
                 .filter(cache -> !subjects.get(cache).isControl());
     }
@@ -172,7 +172,7 @@ final class Pods implements AutoCloseable {
         return all;
     }
 
-    /** The pods whose writers the drill waits for, and times. */
+    /** The pods whose writers the drill waits for and measures. */
     private Stream<Pod<Application, Status>> judged(int cache) {
         return pods.stream().filter(pod -> cache == subjects.size() || !isOlder(pod));
     }

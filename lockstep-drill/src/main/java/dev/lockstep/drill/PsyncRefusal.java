@@ -32,7 +32,7 @@ record PsyncRefusal(Changes changes, boolean renamed) {
     }
 
     /**
-     * Judges whether the copiers went the way that this source leaves them.
+     * Judges whether the copiers learnt of changes in the way that this source allows.
      *
      * @param said what they have said about copying key by key; a feed that misses a change makes them say so, too
      */

@@ -23,7 +23,7 @@ record ReplicaExcuse(int olderPod, List<PodFault> faults) {
         if (read.pod() == olderPod) {
             return read.fromReplica();
         }
-        return promise == Promise.SINCE_TOLD
+        return promise == Promise.SINCE_NOTIFIED
                 && read.replica() == Replica.COUNTED
                 && faults.stream()
                         .anyMatch(fault -> fault.kind() == DatabaseFault.STALE_ADDRESS

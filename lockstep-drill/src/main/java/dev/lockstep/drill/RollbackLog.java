@@ -17,7 +17,7 @@ final class RollbackLog {
     private final List<Ownership> ownerships = new ArrayList<>();
 
     /** Records a report to a session. Null stands for the session of the shared views. */
-    synchronized void told(@Nullable Object session, int shard, long at) {
+    synchronized void reported(@Nullable Object session, int shard, long at) {
         notices.add(new Notice(session, shard, at));
     }
 

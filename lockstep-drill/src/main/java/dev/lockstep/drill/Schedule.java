@@ -84,7 +84,7 @@ record Schedule(List<Step> steps, Duration length) {
     }
 
     /**
-     * What every article about high availability shows: write and read everywhere; a replica dies and returns; a new
+     * The default drill: write and read everywhere; a replica dies and returns; a new
      * replica joins; in a cluster slots move; a primary is killed; the old primary returns as a replica.
      */
     static Schedule story(DrillSettings.Topology topology) {
@@ -135,12 +135,12 @@ record Schedule(List<Step> steps, Duration length) {
             Step step = steps.get(i);
             if (i % 3 == chosen) {
                 long at = step.at().toMillis() + (random.nextBoolean() ? 0 : 1 + random.nextInt(1_000));
-                long room = length.toMillis() - settling(FaultKind.PAUSE_APP) - at;
+                long room = length.toMillis() - recoveryMillis(FaultKind.PAUSE_APP) - at;
                 long lasting =
                         Math.min(fault(FaultKind.PAUSE_APP, random).lasting().toMillis(), room);
                 if (at >= free && lasting >= SHORTEST_PAUSE_MILLIS) {
                     all.add(step(at, FaultKind.PAUSE_APP, lasting, step.fault().pick()));
-                    free = at + lasting + settling(FaultKind.PAUSE_APP);
+                    free = at + lasting + recoveryMillis(FaultKind.PAUSE_APP);
                 }
             }
             all.add(step); // steps of the same time keep their order
@@ -161,7 +161,7 @@ record Schedule(List<Step> steps, Duration length) {
             }
             Fault fault = fault(deck.remove(random.nextInt(deck.size())), random);
             long ends = at + fault.lasting().toMillis();
-            if (ends + settling(fault.kind()) > length.toMillis()) {
+            if (ends + recoveryMillis(fault.kind()) > length.toMillis()) {
                 break;
             }
             if (!companions.isEmpty() && random.nextInt(3) == 0) {
@@ -179,12 +179,12 @@ record Schedule(List<Step> steps, Duration length) {
             steps.add(new Step(Duration.ofMillis(at), fault));
             if (shards(topology) > 1 && random.nextInt(2) == 0) {
                 Step other = beside(fault, at, choice, random, shards(topology));
-                if (other != null && end(other) + settling(other.fault().kind()) <= length.toMillis()) {
+                if (other != null && end(other) + recoveryMillis(other.fault().kind()) <= length.toMillis()) {
                     steps.add(other);
                     ends = Math.max(ends, end(other));
                 }
             }
-            at = ends + settling(fault.kind()) + random.nextInt(1_500);
+            at = ends + recoveryMillis(fault.kind()) + random.nextInt(1_500);
         }
         return new Schedule(steps, length);
     }
@@ -271,7 +271,7 @@ record Schedule(List<Step> steps, Duration length) {
             return false;
         }
         if (movesSlots(one) || movesSlots(other)) {
-            return movesSlots(one) ? mayMeet(one, other, shards) : mayMeet(other, one, shards);
+            return movesSlots(one) ? mayOverlapMove(one, other, shards) : mayOverlapMove(other, one, shards);
         }
         boolean primaries = strikesPrimary(one) && strikesPrimary(other);
         return one.shard(shards) != other.shard(shards) && !primaries;
@@ -281,7 +281,7 @@ record Schedule(List<Step> steps, Duration length) {
      * A primary that imports slots takes a new epoch for each one without a vote. If it is replaced but still alive, it may take the
      * very epoch in which its replica was elected, and keep the slots. Redis then leaves the shard split in two.
      */
-    private static boolean mayMeet(Fault move, Fault other, int shards) {
+    private static boolean mayOverlapMove(Fault move, Fault other, int shards) {
         return !movesSlots(other)
                 && !other.has(Trait.PARTITION)
                 && !other.has(Trait.BLOCKS_MOVES)
@@ -311,7 +311,7 @@ record Schedule(List<Step> steps, Duration length) {
     }
 
     /** How long the deployment usually needs to recover after the fault is healed, in milliseconds. */
-    private static long settling(FaultKind kind) {
+    private static long recoveryMillis(FaultKind kind) {
         return FaultTable.of(kind).has(Trait.TAKES_PRIMARY) ? 5_000 : 2_000;
     }
 }

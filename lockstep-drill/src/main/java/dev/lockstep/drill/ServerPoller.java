@@ -31,7 +31,10 @@ final class ServerPoller implements AutoCloseable {
     private final ObservedShards observed;
     private final LongSupplier clock;
     private final Map<String, Long> askedAt = new ConcurrentHashMap<>();
-    private final Map<String, String> words = new ConcurrentHashMap<>();
+
+    /** The port of the primary that each Sentinel names. */
+    private final Map<String, String> namedPorts = new ConcurrentHashMap<>();
+
     private final Map<String, Gossip> gossip = new ConcurrentHashMap<>();
     private final Map<String, Thread> threads = new HashMap<>();
     private volatile boolean closed;
@@ -44,11 +47,11 @@ final class ServerPoller implements AutoCloseable {
 
     /** Call this regularly. It starts polling new nodes, and notices silent ones. Polling of a removed node ends by itself. */
     synchronized void tick() {
-        deployment.dataNodes().forEach(node -> start(node.name(), () -> watch(node)));
+        deployment.dataNodes().forEach(node -> start(node.name(), () -> pollRole(node)));
         if (observed.count() > 1) {
-            deployment.dataNodes().forEach(node -> start(node.name() + "-gossip", () -> listen(node)));
+            deployment.dataNodes().forEach(node -> start(node.name() + "-gossip", () -> pollGossip(node)));
         }
-        deployment.sentinels().forEach(sentinel -> start(sentinel.name(), () -> hear(sentinel)));
+        deployment.sentinels().forEach(sentinel -> start(sentinel.name(), () -> pollSentinel(sentinel)));
         long now = clock.getAsLong();
         askedAt.forEach((node, asked) -> {
             if (now - asked > SILENT_NANOS) {
@@ -66,7 +69,7 @@ final class ServerPoller implements AutoCloseable {
         });
     }
 
-    private void watch(LocalServer node) {
+    private void pollRole(LocalServer node) {
         while (!closed) {
             if (!deployment.dataNodes().contains(node)) {
                 observed.silent(node.name(), NodeLane.State.DOWN, clock.getAsLong());
@@ -95,7 +98,7 @@ final class ServerPoller implements AutoCloseable {
         }
     }
 
-    private void listen(LocalServer node) {
+    private void pollGossip(LocalServer node) {
         boolean identified = false;
         while (!closed && deployment.dataNodes().contains(node)) {
             identified = identified || identify(node);
@@ -116,22 +119,22 @@ final class ServerPoller implements AutoCloseable {
     private static Gossip gossip(LocalServer node) {
         try {
             boolean serves = String.valueOf(node.command("CLUSTER", "INFO")).contains("cluster_state:ok");
-            Gossip told = Gossip.parse(String.valueOf(node.command("CLUSTER", "NODES")));
-            return serves ? told : told.refusing();
+            Gossip view = Gossip.parse(String.valueOf(node.command("CLUSTER", "NODES")));
+            return serves ? view : view.withClusterDown();
         } catch (LocalRedisException e) {
             return Gossip.NONE;
         }
     }
 
-    private void hear(LocalServer sentinel) {
+    private void pollSentinel(LocalServer sentinel) {
         while (!closed) {
-            words.put(sentinel.name(), word(sentinel));
+            namedPorts.put(sentinel.name(), namedPrimaryPort(sentinel));
             LockSupport.parkNanos(4 * PERIOD_NANOS);
         }
     }
 
     /** The port of the primary that a Sentinel names, if it also sees a replica that it could promote. */
-    private static String word(LocalServer sentinel) {
+    private static String namedPrimaryPort(LocalServer sentinel) {
         try {
             if (sentinel.command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster") instanceof List<?> address
                     && sentinel.command("SENTINEL", "REPLICAS", "mymaster") instanceof List<?> replicas
@@ -159,11 +162,11 @@ final class ServerPoller implements AutoCloseable {
         if (!observed.isWhole(ports)) {
             return false;
         }
-        return dissenters(ports).isEmpty();
+        return disagreeing(ports).isEmpty();
     }
 
     /** The Sentinels or cluster nodes whose view differs from what the data nodes report about themselves. */
-    private List<String> dissenters(Map<String, Integer> ports) {
+    private List<String> disagreeing(Map<String, Integer> ports) {
         Set<Integer> primaries = observed.primaries().stream()
                 .map(ports::get)
                 .filter(Objects::nonNull)
@@ -176,22 +179,20 @@ final class ServerPoller implements AutoCloseable {
         }
         return deployment.sentinels().stream()
                 .map(LocalServer::name)
-                .filter(name ->
-                        !primaries.stream().map(String::valueOf).toList().equals(List.of(word(name))))
+                .filter(name -> !primaries.stream()
+                        .map(String::valueOf)
+                        .toList()
+                        .equals(List.of(namedPorts.getOrDefault(name, ""))))
                 .toList();
     }
 
     /** An observer's name and, for a cluster node, its view. */
-    private String told(String node) {
-        Gossip said = gossip.get(node);
-        return said == null
+    private String describe(String node) {
+        Gossip view = gossip.get(node);
+        return view == null
                 ? node
-                : node + " (" + said.nodes() + " nodes, owners of slots at " + said.owners() + ", " + said.trouble()
+                : node + " (" + view.nodes() + " nodes, owners of slots at " + view.owners() + ", " + view.trouble()
                         + ")";
-    }
-
-    private String word(String sentinel) {
-        return words.getOrDefault(sentinel, "");
     }
 
     /** Why the deployment has not recovered, in a few words. */
@@ -199,7 +200,7 @@ final class ServerPoller implements AutoCloseable {
         Map<String, Integer> ports = ports();
         if (observed.isWhole(ports)) {
             return "not recovered as seen by "
-                    + dissenters(ports).stream().map(this::told).collect(Collectors.joining("; "));
+                    + disagreeing(ports).stream().map(this::describe).collect(Collectors.joining("; "));
         }
         List<String> replicas = observed.all().stream()
                 .flatMap(shard -> shard.nodes(NodeLane.State.REPLICA).stream())

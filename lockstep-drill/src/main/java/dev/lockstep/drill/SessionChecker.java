@@ -70,10 +70,10 @@ final class SessionChecker implements Checker {
         private final boolean reportsLosses;
         private final List<RecordedCall> byReturn;
         private final Map<SessionKey, Floor> floors = new HashMap<>();
-        private final Map<Scope, Long> lastTold = new HashMap<>();
+        private final Map<Scope, Long> lastRollback = new HashMap<>();
         private final List<Violation> violations = new ArrayList<>();
         private int nextReturn;
-        private int nextTold;
+        private int nextRollback;
 
         Pass(History history) {
             this.history = history;
@@ -86,7 +86,7 @@ final class SessionChecker implements Checker {
         void check(RecordedCall read) {
             advanceTo(read.invoked());
             Floor floor = floors.get(new SessionKey(read.actor().session(), read.key()));
-            if (floor == null || toldDuring(read, floor)) {
+            if (floor == null || isRollbackReportedDuring(read, floor)) {
                 return;
             }
             RecordedCall missed =
@@ -113,7 +113,7 @@ final class SessionChecker implements Checker {
                 return true;
             }
             int slot = history.key(read).slot();
-            // What a near cache gave, the server may have had a lease earlier.
+            // A near cache's value may be up to a lease older than the read that returned it.
             long earliest = seen.returned() - (seen.op() == Op.READ_NEAR ? LockstepSubject.LEASE.toNanos() : 0);
             return !reportsLosses
                     && (losses.mayBeLost(slot, seen.returned(), read.returned())
@@ -136,13 +136,16 @@ final class SessionChecker implements Checker {
         }
 
         private void advanceTo(long now) {
-            List<ReportedRollback> told = history.told();
-            for (; nextTold < told.size() && told.get(nextTold).at() <= now; nextTold++) {
-                ReportedRollback one = told.get(nextTold);
-                lastTold.put(new Scope(one.session(), one.shard()), one.at());
+            List<ReportedRollback> rollbacks = history.rollbacks();
+            for (;
+                    nextRollback < rollbacks.size()
+                            && rollbacks.get(nextRollback).at() <= now;
+                    nextRollback++) {
+                ReportedRollback one = rollbacks.get(nextRollback);
+                lastRollback.put(new Scope(one.session(), one.shard()), one.at());
                 floors.entrySet()
-                        .removeIf(seat -> seat.getKey().session == one.session()
-                                && concerns(one, history.keys().get(seat.getKey().key), seat.getValue(), one.at()));
+                        .removeIf(entry -> entry.getKey().session == one.session()
+                                && concerns(one, history.keys().get(entry.getKey().key), entry.getValue(), one.at()));
             }
             for (; nextReturn < byReturn.size() && byReturn.get(nextReturn).returned() < now; nextReturn++) {
                 raise(byReturn.get(nextReturn));
@@ -156,14 +159,14 @@ final class SessionChecker implements Checker {
             }
             int session = call.actor().session();
             for (int shard = 0; shard < history.placement().shards(); shard++) {
-                Long told = lastTold.get(new Scope(session, shard));
-                if (told != null
-                        && call.invoked() <= told
-                        && history.placement().mayHold(shard, history.key(call).slot(), call.invoked(), told)) {
+                Long reportedAt = lastRollback.get(new Scope(session, shard));
+                if (reportedAt != null
+                        && call.invoked() <= reportedAt
+                        && history.placement().mayHold(shard, history.key(call).slot(), call.invoked(), reportedAt)) {
                     return; // the call may have relied on data that the rollback removed
                 }
             }
-            Floor floor = floors.computeIfAbsent(new SessionKey(session, call.key()), seat -> new Floor());
+            Floor floor = floors.computeIfAbsent(new SessionKey(session, call.key()), entry -> new Floor());
             if (!reportsLosses || !history.claims(Promise.NO_LATE_WRITE)) {
                 floor.all.add(call);
             }
@@ -178,11 +181,11 @@ final class SessionChecker implements Checker {
             return known == null || call.value() > known.value() ? call : known;
         }
 
-        private boolean toldDuring(RecordedCall read, Floor floor) {
-            List<ReportedRollback> told = history.told();
-            for (int i = nextTold; i < told.size() && told.get(i).at() <= read.returned(); i++) {
-                if (told.get(i).session() == read.actor().session()
-                        && concerns(told.get(i), history.key(read), floor, read.returned())) {
+        private boolean isRollbackReportedDuring(RecordedCall read, Floor floor) {
+            List<ReportedRollback> rollbacks = history.rollbacks();
+            for (int i = nextRollback; i < rollbacks.size() && rollbacks.get(i).at() <= read.returned(); i++) {
+                if (rollbacks.get(i).session() == read.actor().session()
+                        && concerns(rollbacks.get(i), history.key(read), floor, read.returned())) {
                     return true;
                 }
             }
@@ -190,8 +193,8 @@ final class SessionChecker implements Checker {
         }
 
         /** Whether the shard of the reported rollback may have had the key since the session saw it. */
-        private boolean concerns(ReportedRollback told, Key key, Floor floor, long until) {
-            return history.placement().mayHold(told.shard(), key.slot(), floor.since(), until);
+        private boolean concerns(ReportedRollback rollback, Key key, Floor floor, long until) {
+            return history.placement().mayHold(rollback.shard(), key.slot(), floor.since(), until);
         }
     }
 }

@@ -56,13 +56,13 @@ interface Subject extends AutoCloseable {
         return false;
     }
 
-    /** The promises of which the client said at its start that they do not hold, each with its reason. */
+    /** The promises that the client declined at its start, each with its reason. */
     default Map<Promise, String> unkept() {
         return Map.of();
     }
 
     /** The rollbacks that the client reported to its sessions. */
-    List<ReportedRollback> told();
+    List<ReportedRollback> rollbacks();
 
     /** How many acknowledged writes to each key the client reported as lost; empty if it reported none. */
     default Map<String, Long> lost() {

@@ -64,7 +64,7 @@ final class UsualCaching implements Caching {
             hits.increment();
             return value;
         }
-        return filled(row);
+        return loadAndStore(row);
     }
 
     @Override
@@ -78,7 +78,7 @@ final class UsualCaching implements Caching {
         }
         for (int i = 0; i < rows.size(); i++) {
             boolean hit = i < values.size() && values.get(i).hasValue();
-            String value = hit ? values.get(i).getValue() : filled(rows.get(i));
+            String value = hit ? values.get(i).getValue() : loadAndStore(rows.get(i));
             if (hit) {
                 hits.increment();
             }
@@ -95,7 +95,7 @@ final class UsualCaching implements Caching {
         }
     }
 
-    private @Nullable String filled(int row) throws Exception {
+    private @Nullable String loadAndStore(int row) throws Exception {
         String value = load(row);
         if (value != null) {
             try {

@@ -19,7 +19,7 @@ record Waiter(LongSupplier clock) {
     /** Returns whether the condition became true in time. A check that throws counts as false. */
     boolean holdsWithin(BooleanSupplier condition, Duration bound) throws InterruptedException {
         long until = clock.getAsLong() + bound.toNanos();
-        while (!isSo(condition)) {
+        while (!holdsNow(condition)) {
             if (clock.getAsLong() >= until) {
                 return false;
             }
@@ -44,7 +44,7 @@ record Waiter(LongSupplier clock) {
         }
     }
 
-    private static boolean isSo(BooleanSupplier condition) {
+    private static boolean holdsNow(BooleanSupplier condition) {
         try {
             return condition.getAsBoolean();
         } catch (RuntimeException e) {

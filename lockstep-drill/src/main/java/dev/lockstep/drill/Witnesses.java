@@ -10,7 +10,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Keys whose every value at the source is known, and a reader that judges what the target shows of them. Thread-safe. */
+/** Keys whose values at the source are all known, and a reader that checks that the target shows no other values. Thread-safe. */
 final class Witnesses implements AutoCloseable {
     /* Write number n makes the list `witness:(n mod KEYS)` hold n twice. Between the commands of its script the list has one element,
      * which nobody can see at the source. A batch of the writer has fewer of these writes than there are keys, so the values of one

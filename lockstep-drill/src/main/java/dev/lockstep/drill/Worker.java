@@ -26,7 +26,7 @@ final class Worker implements Runnable {
     private volatile boolean stopped;
 
     @Nullable
-    private volatile Throwable death;
+    private volatile Throwable failure;
 
     Worker(Actor actor, Workload workload, Subject subject, Tally tally, LongSupplier clock, long periodNanos) {
         this.actor = actor;
@@ -42,7 +42,7 @@ final class Worker implements Runnable {
         try {
             work();
         } catch (Throwable e) {
-            death = e;
+            failure = e;
             throw e;
         }
     }
@@ -57,7 +57,7 @@ final class Worker implements Runnable {
                 LockSupport.parkNanos(due - now);
                 continue;
             }
-            // A thread that was held up does not make up for it: calls missed are calls not made.
+            // A thread that was held up skips the calls that it missed.
             due = Math.max(due + periodNanos, now);
             call(session, workload.next());
         }
@@ -121,8 +121,8 @@ final class Worker implements Runnable {
 
     /** What ended the thread before it was stopped; null if nothing did. */
     @Nullable
-    Throwable death() {
-        return death;
+    Throwable failure() {
+        return failure;
     }
 
     /** Read this only after the thread has ended. */

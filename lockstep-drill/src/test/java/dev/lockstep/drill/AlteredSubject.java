@@ -36,8 +36,8 @@ final class AlteredSubject implements Subject {
     }
 
     @Override
-    public List<ReportedRollback> told() {
-        return lettuce.told();
+    public List<ReportedRollback> rollbacks() {
+        return lettuce.rollbacks();
     }
 
     @Override

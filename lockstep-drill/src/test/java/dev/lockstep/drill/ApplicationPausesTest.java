@@ -88,7 +88,7 @@ class ApplicationPausesTest {
     void whatOneReplicaHeldSurvivesAFailoverInThePause(long ends) {
         Script script = failoverInAPause(ends)
                 .slowly(Op.APPEND_TO_ONE, Script.LIST_ON_ONE, 1, 20, 25)
-                .toldLost(Script.LIST_ON_ONE, 1)
+                .reportedLost(Script.LIST_ON_ONE, 1)
                 .finals(Script.LIST_ON_ONE);
 
         assertThat(script.judgedBy(new LossChecker(script.history().pauses().windows())))

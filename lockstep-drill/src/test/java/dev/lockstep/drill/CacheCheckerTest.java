@@ -2,7 +2,7 @@ package dev.lockstep.drill;
 
 import static dev.lockstep.drill.CacheHistory.NEVER;
 import static dev.lockstep.drill.CachedSubject.Promise.SINCE_COMMIT;
-import static dev.lockstep.drill.CachedSubject.Promise.SINCE_TOLD;
+import static dev.lockstep.drill.CachedSubject.Promise.SINCE_NOTIFIED;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.drill.CacheHistory.Replica;
@@ -46,18 +46,18 @@ class CacheCheckerTest {
 
     @Test
     void soonEqualMayReturnAReplicasAnswerThatItCountedWhileItCouldReachNothingElse() {
-        assertThat(isOld(SINCE_TOLD, STALE, Replica.COUNTED, 1, 40)).isFalse();
-        assertThat(isOld(SINCE_TOLD, STALE, Replica.UNCOUNTED, 1, 40)).isTrue();
-        assertThat(isOld(SINCE_TOLD, STALE, Replica.NO, 1, 40))
+        assertThat(isOld(SINCE_NOTIFIED, STALE, Replica.COUNTED, 1, 40)).isFalse();
+        assertThat(isOld(SINCE_NOTIFIED, STALE, Replica.UNCOUNTED, 1, 40)).isTrue();
+        assertThat(isOld(SINCE_NOTIFIED, STALE, Replica.NO, 1, 40))
                 .as("kept, or passed on")
                 .isTrue();
-        assertThat(isOld(SINCE_TOLD, STALE, Replica.COUNTED, 2, 40))
+        assertThat(isOld(SINCE_NOTIFIED, STALE, Replica.COUNTED, 2, 40))
                 .as("another pod")
                 .isTrue();
-        assertThat(isOld(SINCE_TOLD, STALE, Replica.COUNTED, 1, 32))
+        assertThat(isOld(SINCE_NOTIFIED, STALE, Replica.COUNTED, 1, 32))
                 .as("before")
                 .isTrue();
-        assertThat(isOld(SINCE_TOLD, STALE, Replica.COUNTED, 1, 51))
+        assertThat(isOld(SINCE_NOTIFIED, STALE, Replica.COUNTED, 1, 51))
                 .as("afterwards")
                 .isTrue();
     }
@@ -82,9 +82,9 @@ class CacheCheckerTest {
     void aNearCacheThatIsSoonEqualHasItsLease() {
         CacheStory story = new CacheStory(CacheKind.NEAR.among(Items.ALL).get(0)).commit(2, 10, 20, 30);
 
-        assertThat(old(story.read(1, 79, 80), SINCE_TOLD)).isZero();
+        assertThat(old(story.read(1, 79, 80), SINCE_NOTIFIED)).isZero();
         assertThat(old(story, SINCE_COMMIT)).isEqualTo(1);
-        assertThat(old(story.read(1, 81, 82), SINCE_TOLD)).isEqualTo(1);
+        assertThat(old(story.read(1, 81, 82), SINCE_NOTIFIED)).isEqualTo(1);
     }
 
     @Test
@@ -130,9 +130,9 @@ class CacheCheckerTest {
     void aCacheThatIsSoonEqualOwesWhatItWasTold() {
         CacheStory story = new CacheStory().commit(2, 10, 20, 30);
 
-        assertThat(old(story.read(1, 25, 26), SINCE_TOLD)).isZero();
+        assertThat(old(story.read(1, 25, 26), SINCE_NOTIFIED)).isZero();
         assertThat(old(story, SINCE_COMMIT)).isEqualTo(1);
-        assertThat(old(story.read(1, 31, 32), SINCE_TOLD)).isEqualTo(1);
+        assertThat(old(story.read(1, 31, 32), SINCE_NOTIFIED)).isEqualTo(1);
     }
 
     @Test
@@ -140,9 +140,11 @@ class CacheCheckerTest {
         CacheStory story =
                 new CacheStory().commit(2, 10, 20, 30).commit(3, 40, 50, NEVER).read(2, 60, 61);
 
-        assertThat(old(story, SINCE_TOLD)).isZero();
-        assertThat(found(story.rest(2, 3), SINCE_TOLD, Disagreement.LEFT_OLD)).isZero();
-        assertThat(found(story.rest(1, 3), SINCE_TOLD, Disagreement.LEFT_OLD)).isEqualTo(1);
+        assertThat(old(story, SINCE_NOTIFIED)).isZero();
+        assertThat(found(story.rest(2, 3), SINCE_NOTIFIED, Disagreement.LEFT_OLD))
+                .isZero();
+        assertThat(found(story.rest(1, 3), SINCE_NOTIFIED, Disagreement.LEFT_OLD))
+                .isEqualTo(1);
         assertThat(found(story.rest(2, 3), SINCE_COMMIT, Disagreement.LEFT_OLD)).isEqualTo(1);
         assertThat(found(story.rest(3, 3), SINCE_COMMIT, Disagreement.LEFT_OLD)).isZero();
     }
@@ -152,11 +154,11 @@ class CacheCheckerTest {
         CacheStory story =
                 new CacheStory().commit(2, 10, 20, 20).commit(3, 30, 40, 40).lapse(25, 9_000);
 
-        assertThat(old(story.read(2, 8_999, 9_000), SINCE_TOLD)).isZero();
+        assertThat(old(story.read(2, 8_999, 9_000), SINCE_NOTIFIED)).isZero();
         assertThat(old(story, SINCE_COMMIT))
                 .as("a cache that is never older is owed nothing less")
                 .isEqualTo(1);
-        assertThat(old(story.read(1, 45, 46).read(2, 9_051, 9_052), SINCE_TOLD))
+        assertThat(old(story.read(1, 45, 46).read(2, 9_051, 9_052), SINCE_NOTIFIED))
                 .as("what was told before, and what was said again")
                 .isEqualTo(2);
     }
@@ -165,9 +167,9 @@ class CacheCheckerTest {
     void aSecondFailoverMayLoseWhatWasRepeatedAfterTheFirst() {
         CacheStory story = new CacheStory().commit(2, 30, 40, 40).lapse(25, 1_000);
 
-        assertThat(old(story.lapse(2_000, 3_000).read(1, 2_500, 2_501), SINCE_TOLD))
+        assertThat(old(story.lapse(2_000, 3_000).read(1, 2_500, 2_501), SINCE_NOTIFIED))
                 .isEqualTo(1);
-        assertThat(old(story.lapse(900, 3_000), SINCE_TOLD)).isZero();
+        assertThat(old(story.lapse(900, 3_000), SINCE_NOTIFIED)).isZero();
     }
 
     @Test
@@ -175,7 +177,7 @@ class CacheCheckerTest {
         CacheStory story =
                 new CacheStory().commit(2, 10, 20, NEVER).commit(3, 40, 50, 60).read(2, 70, 71);
 
-        assertThat(old(story, SINCE_TOLD)).isEqualTo(1);
+        assertThat(old(story, SINCE_NOTIFIED)).isEqualTo(1);
     }
 
     @Test
@@ -195,7 +197,7 @@ class CacheCheckerTest {
                     .as("%s", never)
                     .isEqualTo(1);
         }
-        assertThat(found(story.read(2, 8, 9), SINCE_TOLD, Disagreement.NEVER_COMMITTED))
+        assertThat(found(story.read(2, 8, 9), SINCE_NOTIFIED, Disagreement.NEVER_COMMITTED))
                 .as("seen before its commit had begun")
                 .isEqualTo(1);
     }

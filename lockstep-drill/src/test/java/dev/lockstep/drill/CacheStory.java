@@ -65,8 +65,8 @@ final class CacheStory {
         return read(version(number), from, to);
     }
 
-    CacheStory commit(long number, long from, long to, long told) {
-        commits.add(new Commit(row, version(number), nanos(from), nanos(to), nanos(told)));
+    CacheStory commit(long number, long from, long to, long notified) {
+        commits.add(new Commit(row, version(number), nanos(from), nanos(to), nanos(notified)));
         return this;
     }
 

@@ -21,7 +21,7 @@ class GossipTest {
         assertThat(Gossip.parse(TWO.replace("slave", "slave,fail?")).trouble()).contains("slave,fail? and connected");
         assertThat(Gossip.parse(TWO.replace("4 connected", "4 disconnected")).trouble())
                 .contains("slave and disconnected");
-        assertThat(Gossip.parse(TWO).refusing().trouble()).isEqualTo("the cluster is down");
+        assertThat(Gossip.parse(TWO).withClusterDown().trouble()).isEqualTo("the cluster is down");
     }
 
     @Test

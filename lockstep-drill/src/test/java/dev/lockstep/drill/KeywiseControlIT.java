@@ -23,18 +23,18 @@ class KeywiseControlIT {
         Waiter waiter = new Waiter(System::nanoTime);
         try (CopySource source = new CopySource(CopyPlan.of(settings), settings, waiter);
                 CopySide target = CopySide.start("target", Kind.STANDALONE, false, DrillIT.serverBin())) {
-            Witnesses witnesses = Objects.requireNonNull(source.witnesses());
+            Witnesses knownValues = Objects.requireNonNull(source.knownValues());
             LocalServer server = target.deployment().primary();
-            witnesses.next();
-            witnesses.watch(server);
+            knownValues.next();
+            knownValues.watch(server);
 
             server.command("RPUSH", "witness:1", "1");
-            waiter.await(() -> witnesses.finding().judged() == 1, BOUND, "the reader sees the half");
+            waiter.await(() -> knownValues.finding().judged() == 1, BOUND, "the reader sees the half");
             server.command("RPUSH", "witness:1", "1");
             CopyJudgement judgement = new CopyJudgement(source, target, waiter);
-            judgement.ask(witnesses);
+            judgement.checkValues(knownValues);
 
-            assertThat(witnesses.finding().judged()).isEqualTo(2);
+            assertThat(knownValues.finding().judged()).isEqualTo(2);
             assertThat(judgement.verdict().kind()).isEqualTo(Verdict.Kind.INVALID);
             assertThat(judgement.verdict().reasons())
                     .singleElement()

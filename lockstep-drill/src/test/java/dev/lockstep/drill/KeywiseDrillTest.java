@@ -68,12 +68,12 @@ class KeywiseDrillTest {
 
     /** What the reader finds in these values of witness:1, to which writes 1 and 101 went. */
     private static List<String> wrong(boolean failover, String... values) {
-        try (Witnesses witnesses = new Witnesses(failover)) {
+        try (Witnesses knownValues = new Witnesses(failover)) {
             for (int i = 0; i < 150; i++) {
-                witnesses.next();
+                knownValues.next();
             }
-            List.of(values).forEach(value -> witnesses.see(1, value));
-            return witnesses.finding().evidence();
+            List.of(values).forEach(value -> knownValues.see(1, value));
+            return knownValues.finding().evidence();
         }
     }
 

@@ -31,7 +31,7 @@ class LossCheckerTest {
     @Test
     void aConfirmedWriteMustNotBeLostEvenIfThatIsTold() {
         assertThat(script().finals(Script.DURABLE_LIST)
-                        .toldLost(Script.DURABLE_LIST, 1)
+                        .reportedLost(Script.DURABLE_LIST, 1)
                         .judgedBy(new LossChecker(List.of())))
                 .containsExactly(Anomaly.CONFIRMED_WRITE_LOST);
     }
@@ -41,11 +41,11 @@ class LossCheckerTest {
         Script lost = script().finals(Script.LIST, 1).finals(Script.COUNTER, 0);
         assertThat(lost.judgedBy(new LossChecker(List.of())))
                 .containsExactly(Anomaly.LOSS_NOT_REPORTED, Anomaly.LOSS_NOT_REPORTED);
-        lost.toldLost(Script.LIST, 1).toldLost(Script.COUNTER, 1);
+        lost.reportedLost(Script.LIST, 1).reportedLost(Script.COUNTER, 1);
         assertThat(lost.judgedBy(new LossChecker(List.of())))
                 .as("two increments are gone, one was told")
                 .containsExactly(Anomaly.LOSS_NOT_REPORTED);
-        lost.toldLost(Script.COUNTER, 2);
+        lost.reportedLost(Script.COUNTER, 2);
         assertThat(lost.judgedBy(new LossChecker(List.of()))).isEmpty();
     }
 
@@ -60,7 +60,7 @@ class LossCheckerTest {
         return new Script()
                 .call(Script.WRITER, Op.APPEND_TO_ONE, Script.LIST_ON_ONE, 1, 100, Outcome.OK)
                 .failover(150, 160)
-                .toldLost(Script.LIST_ON_ONE, 1)
+                .reportedLost(Script.LIST_ON_ONE, 1)
                 .finals(Script.LIST_ON_ONE);
     }
 
@@ -71,11 +71,11 @@ class LossCheckerTest {
 
     @Test
     void aLossThatIsToldThoughThereNeedsAFailoverAtLeast() {
-        assertThat(script().toldLost(Script.LIST, 1).judgedBy(new LossChecker(List.of())))
+        assertThat(script().reportedLost(Script.LIST, 1).judgedBy(new LossChecker(List.of())))
                 .containsExactly(Anomaly.LOSS_MADE_UP);
-        assertThat(script().toldLost(Script.LIST, 1).failover(45, 46).judgedBy(new LossChecker(List.of())))
+        assertThat(script().reportedLost(Script.LIST, 1).failover(45, 46).judgedBy(new LossChecker(List.of())))
                 .isEmpty();
-        assertThat(Measurement.figures(script().toldLost(Script.LIST, 1).history(), 1_000, 0)
+        assertThat(Measurement.figures(script().reportedLost(Script.LIST, 1).history(), 1_000, 0)
                         .toldThere())
                 .isEqualTo(1);
     }
@@ -109,7 +109,7 @@ class LossCheckerTest {
                 .failover(60, 65);
         assertThat(gone.judgedBy(emptied))
                 .containsExactly(Anomaly.LOSS_NOT_REPORTED, Anomaly.LOSS_NOT_REPORTED, Anomaly.LOSS_NOT_REPORTED);
-        gone.toldEmptied(66);
+        gone.reportedEmptied(66);
         assertThat(gone.judgedBy(emptied)).isEmpty();
         assertThat(gone.append(3, 100).judgedBy(emptied))
                 .as("it was written after that")

@@ -216,7 +216,7 @@ class NegativeControlIT {
 
                 @Override
                 public void onRollback(Rollback rollback) {
-                    told.told(rollback.session(), observed.shardNamed(rollback.shard()), now());
+                    told.reported(rollback.session(), observed.shardNamed(rollback.shard()), now());
                 }
             };
             try (watch;

@@ -17,7 +17,7 @@ final class Script {
     static final Outcome NOT_SENT = new Outcome(Outcome.Kind.NOT_APPLIED, "not sent");
     static final Outcome TIMED_OUT = new Outcome(Outcome.Kind.UNKNOWN, "timed out");
     static final Outcome UNCONFIRMED = new Outcome(Outcome.Kind.UNCONFIRMED, LockstepSubject.NOT_DURABLE);
-    static final Outcome STALE = new Outcome(Outcome.Kind.TOLD, "stale");
+    static final Outcome STALE = new Outcome(Outcome.Kind.ROLLED_BACK, "stale");
     static final int REGISTER = 0;
     static final int COUNTER = 2;
     static final int LIST = 3;
@@ -84,13 +84,13 @@ final class Script {
     }
 
     /** The client reports that so many writes to the key are lost. */
-    Script toldLost(int key, long writes) {
+    Script reportedLost(int key, long writes) {
         lost.put(KEYS.get(key).name(), writes);
         return this;
     }
 
     /** The client reports that the shard may have lost even what all its replicas had held. */
-    Script toldEmptied(long at) {
+    Script reportedEmptied(long at) {
         emptied.add(new ClientReports.Emptied(millis(at), 0));
         return this;
     }

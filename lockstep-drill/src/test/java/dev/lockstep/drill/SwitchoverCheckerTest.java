@@ -30,7 +30,7 @@ class SwitchoverCheckerTest {
     @Test
     void oneIsLostAlthoughItIsTold() {
         assertThat(script().finals(Script.LIST, 1, 3)
-                        .toldLost(Script.LIST, 1)
+                        .reportedLost(Script.LIST, 1)
                         .judgedBy(new SwitchoverChecker(List.of(PLANNED))))
                 .containsExactly(Anomaly.LOST_IN_SWITCHOVER);
     }
