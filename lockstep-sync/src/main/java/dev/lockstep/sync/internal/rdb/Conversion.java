@@ -74,10 +74,9 @@ public final class Conversion {
      * @throws OperatorNeededException if the target can hold no value of that type
      */
     public static void requireType(String name, RdbFormat target) {
-        switch (name) {
-            case "array" -> requireCrossing(RestoreStamp.of(RdbType.ARRAY, target));
-            case "pathhash" -> requireCrossing(RestoreStamp.of(RdbType.PATH_HASH, target));
-            default -> {}
+        RdbType type = RdbType.newTypeNamed(name);
+        if (type != null) {
+            requireCrossing(RestoreStamp.of(type, target));
         }
     }
 

@@ -39,66 +39,85 @@ final class Elements {
     }
 
     static void of(StoredValue value, Receiver receiver) throws IOException, InterruptedException, RetryLaterException {
-        new Elements(value, receiver).read();
+        new Elements(value, receiver).reader().read();
     }
 
-    private void read() throws IOException, InterruptedException, RetryLaterException {
-        switch (value.type()) {
-            case SET_INTSET -> packed(Packed.intset(blob()), false, false);
-            case LIST_ZIPLIST -> packed(Packed.ziplist(blob()), false, false);
-            case ZSET_ZIPLIST, HASH_ZIPLIST -> packed(Packed.ziplist(blob()), true, false);
-            case SET_LISTPACK -> packed(Packed.listpack(blob()), false, false);
-            case ZSET_LISTPACK, HASH_LISTPACK -> packed(Packed.listpack(blob()), true, false);
-            case HASH_LISTPACK_EX, SET_LISTPACK_EX -> {
-                window.skip(8);
-                packed(Packed.listpack(blob()), value.type() == RdbType.HASH_LISTPACK_EX, true);
+    private interface Reader {
+        void read() throws IOException, InterruptedException, RetryLaterException;
+    }
+
+    /** A switch expression, so that the compiler names it when a type is missing. */
+    private Reader reader() {
+        return switch (value.type()) {
+            case LIST, SET -> each(() -> receiver.element(piece(), null, NEVER));
+            case HASH -> each(() -> receiver.element(piece(), piece(), NEVER));
+            case ZSET -> each(() -> receiver.element(piece(), scoreAsText(), NEVER));
+            case ZSET_2 -> each(() -> receiver.element(piece(), score(Double.longBitsToDouble(window.eight())), NEVER));
+            case HASH_2 -> each(() -> receiver.element(piece(), piece(), timeOfValkey()));
+            case SET_2 -> each(() -> receiver.element(piece(), null, timeOfValkey()));
+            case HASH_METADATA, SET_METADATA -> this::withTimesOfRedis;
+            case LIST_QUICKLIST -> each(() -> packed(Packed.ziplist(blob()), false, false));
+            case LIST_QUICKLIST_2 -> each(this::quicklistNode);
+            case SET_INTSET -> () -> packed(Packed.intset(blob()), false, false);
+            case LIST_ZIPLIST -> () -> packed(Packed.ziplist(blob()), false, false);
+            case ZSET_ZIPLIST, HASH_ZIPLIST -> () -> packed(Packed.ziplist(blob()), true, false);
+            case SET_LISTPACK -> () -> packed(Packed.listpack(blob()), false, false);
+            case ZSET_LISTPACK, HASH_LISTPACK -> () -> packed(Packed.listpack(blob()), true, false);
+            case HASH_LISTPACK_EX, SET_LISTPACK_EX ->
+                () -> {
+                    window.skip(8);
+                    packed(Packed.listpack(blob()), value.type() == RdbType.HASH_LISTPACK_EX, true);
+                };
+            case HASH_TEMPLATE_LISTPACK ->
+                () -> {
+                    List<Piece> names = ownNames();
+                    Packed values = Packed.listpack(blob());
+                    values.next(); // the number that the template had at the source
+                    named(names, values);
+                };
+            case HASH_TEMPLATE_LISTPACK_REF ->
+                () -> {
+                    Packed values = Packed.listpack(blob());
+                    named(value.templates().names(values.nextNumber()), values);
+                };
+            case HASH_TEMPLATE_ARRAY -> () -> named(ownNames());
+            case HASH_TEMPLATE_ARRAY_REF -> () -> named(value.templates().names(window.count()));
+            case STRING, BITMAP, HASH_ZIPMAP, MODULE_2, ARRAY, PATH_HASH, FUNCTION -> throw noElements();
+            case STREAM, STREAM_2, STREAM_3, STREAM_4, STREAM_5 -> throw noElements();
+        };
+    }
+
+    private OperatorNeededException noElements() {
+        return new OperatorNeededException(
+                "sync cannot take " + value.type() + " apart. Leave the key out with --exclude.");
+    }
+
+    /** Reads a count, and then so many parts. */
+    private Reader each(Reader part) {
+        return () -> {
+            for (long left = window.count(); left > 0; left--) {
+                part.read();
             }
-            case HASH_TEMPLATE_LISTPACK -> {
-                List<Piece> names = ownNames();
-                Packed values = Packed.listpack(blob());
-                values.next(); // the number that the template had at the source
-                named(names, values);
-            }
-            case HASH_TEMPLATE_LISTPACK_REF -> {
-                Packed values = Packed.listpack(blob());
-                named(value.templates().names(values.nextNumber()), values);
-            }
-            case HASH_TEMPLATE_ARRAY -> named(ownNames());
-            case HASH_TEMPLATE_ARRAY_REF -> named(value.templates().names(window.count()));
-            case HASH_METADATA, SET_METADATA -> counted(window.eight());
-            default -> counted(NEVER);
+        };
+    }
+
+    /** Redis writes the earliest expiry time first, and counts each element's time from it. */
+    private void withTimesOfRedis() throws IOException, InterruptedException, RetryLaterException {
+        long earliest = window.eight();
+        for (long left = window.count(); left > 0; left--) {
+            long later = window.number();
+            receiver.element(
+                    piece(),
+                    value.type() == RdbType.HASH_METADATA ? piece() : null,
+                    later == 0 ? NEVER : earliest + later - 1);
         }
     }
 
-    /** @param earliest the time from which the others count */
-    private void counted(long earliest) throws IOException, InterruptedException, RetryLaterException {
-        for (long left = window.count(); left > 0; left--) {
-            switch (value.type()) {
-                case LIST, SET -> receiver.element(piece(), null, NEVER);
-                case HASH -> receiver.element(piece(), piece(), NEVER);
-                case ZSET -> receiver.element(piece(), scoreAsText(), NEVER);
-                case ZSET_2 -> receiver.element(piece(), score(Double.longBitsToDouble(window.eight())), NEVER);
-                case HASH_2 -> receiver.element(piece(), piece(), timeOfValkey());
-                case SET_2 -> receiver.element(piece(), null, timeOfValkey());
-                case HASH_METADATA, SET_METADATA -> {
-                    long later = window.number();
-                    receiver.element(
-                            piece(),
-                            value.type() == RdbType.HASH_METADATA ? piece() : null,
-                            later == 0 ? NEVER : earliest + later - 1);
-                }
-                case LIST_QUICKLIST -> packed(Packed.ziplist(blob()), false, false);
-                case LIST_QUICKLIST_2 -> {
-                    if (window.number() == PLAIN_NODE) {
-                        receiver.element(piece(), null, NEVER);
-                    } else {
-                        packed(Packed.listpack(blob()), false, false);
-                    }
-                }
-                default ->
-                    throw new OperatorNeededException(
-                            "sync cannot take " + value.type() + " apart. Leave the key out with --exclude.");
-            }
+    private void quicklistNode() throws IOException, InterruptedException, RetryLaterException {
+        if (window.number() == PLAIN_NODE) {
+            receiver.element(piece(), null, NEVER);
+        } else {
+            packed(Packed.listpack(blob()), false, false);
         }
     }
 

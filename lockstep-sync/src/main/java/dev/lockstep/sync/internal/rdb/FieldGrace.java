@@ -9,7 +9,7 @@ public final class FieldGrace {
 
     /** Whether values of this type have fields that expire. */
     public static boolean concerns(RdbType type) {
-        return type == RdbType.HASH_METADATA || type == RdbType.HASH_LISTPACK_EX || type == RdbType.HASH_2;
+        return type.holds().contains(Loss.FIELD_EXPIRY);
     }
 
     /** The same payload with grace; the same array if none of its fields can expire. The target must read it as it is. */

@@ -7,43 +7,55 @@ import org.jspecify.annotations.Nullable;
 
 /** The type of a value in a snapshot, and how it is laid out: one type byte each. */
 public enum RdbType {
-    STRING(0, 1, "a string"),
-    LIST(1, 1, "a list"),
-    SET(2, 1, "a set"),
-    ZSET(3, 1, "a sorted set with scores as text"),
-    HASH(4, 1, "a hash"),
-    ZSET_2(5, 8, "a sorted set"),
-    MODULE_2(7, 8, "a module's value"),
-    HASH_ZIPMAP(9, 2, "a small hash of Redis 2.4"),
-    LIST_ZIPLIST(10, 2, "a small list"),
-    SET_INTSET(11, 2, "a set of integers"),
-    ZSET_ZIPLIST(12, 2, "a small sorted set"),
-    HASH_ZIPLIST(13, 4, "a small hash"),
-    LIST_QUICKLIST(14, 7, "a list of ziplists"),
-    STREAM(15, 9, "a stream of Redis 5"),
-    HASH_LISTPACK(16, 10, "a small hash of Redis 7.0"),
-    ZSET_LISTPACK(17, 10, "a small sorted set of Redis 7.0"),
-    LIST_QUICKLIST_2(18, 10, "a list of listpacks"),
-    STREAM_2(19, 10, "a stream of Redis 7.0"),
-    SET_LISTPACK(20, 11, "a small set of Redis 7.2"),
-    STREAM_3(21, 11, "a stream of Redis 7.2"),
-    HASH_2(22, 80, "a hash with field TTLs of Valkey 9"),
-    HASH_METADATA(24, 12, "a hash with field TTLs of Redis 7.4"),
-    HASH_LISTPACK_EX(25, 12, "a small hash with field TTLs of Redis 7.4"),
-    STREAM_4(26, 13, "a stream of Redis 8.6"),
-    STREAM_5(27, 14, "a stream of Redis 8.8"),
-    ARRAY(28, 14, "an array"),
-    HASH_TEMPLATE_LISTPACK(29, 15, "a small hash with its template"),
-    HASH_TEMPLATE_LISTPACK_REF(30, 15, "a small hash by a template of the snapshot"),
-    HASH_TEMPLATE_ARRAY(31, 15, "a hash with its template"),
-    HASH_TEMPLATE_ARRAY_REF(32, 15, "a hash by a template of the snapshot"),
-    BITMAP(33, 17, "a compressed bitmap"),
-    SET_LISTPACK_EX(34, 17, "a small set with member TTLs of Redis 8.12"),
-    SET_METADATA(35, 17, "a set with member TTLs of Redis 8.12"),
-    PATH_HASH(23, 81, "a path hash"),
-    SET_2(24, 82, "a set with member TTLs of Valkey 10"),
+    STRING(0, 1, Family.STRING, "a string"),
+    LIST(1, 1, Family.LIST, "a list"),
+    SET(2, 1, Family.SET, "a set"),
+    ZSET(3, 1, Family.SORTED_SET, "a sorted set with scores as text"),
+    HASH(4, 1, Family.HASH, "a hash"),
+    ZSET_2(5, 8, Family.SORTED_SET, "a sorted set"),
+    MODULE_2(7, 8, Family.OTHER, "a module's value"),
+    HASH_ZIPMAP(9, 2, Family.OTHER, "a small hash of Redis 2.4"),
+    LIST_ZIPLIST(10, 2, Family.LIST, "a small list"),
+    SET_INTSET(11, 2, Family.SET, "a set of integers"),
+    ZSET_ZIPLIST(12, 2, Family.SORTED_SET, "a small sorted set"),
+    HASH_ZIPLIST(13, 4, Family.HASH, "a small hash"),
+    LIST_QUICKLIST(14, 7, Family.LIST, "a list of ziplists"),
+    STREAM(15, 9, Family.STREAM, "a stream of Redis 5"),
+    HASH_LISTPACK(16, 10, Family.HASH, "a small hash of Redis 7.0"),
+    ZSET_LISTPACK(17, 10, Family.SORTED_SET, "a small sorted set of Redis 7.0"),
+    LIST_QUICKLIST_2(18, 10, Family.LIST, "a list of listpacks"),
+    STREAM_2(19, 10, Family.STREAM, "a stream of Redis 7.0"),
+    SET_LISTPACK(20, 11, Family.SET, "a small set of Redis 7.2"),
+    STREAM_3(21, 11, Family.STREAM, "a stream of Redis 7.2"),
+    HASH_2(22, 80, Family.HASH, "a hash with field TTLs of Valkey 9"),
+    HASH_METADATA(24, 12, Family.HASH, "a hash with field TTLs of Redis 7.4"),
+    HASH_LISTPACK_EX(25, 12, Family.HASH, "a small hash with field TTLs of Redis 7.4"),
+    STREAM_4(26, 13, Family.STREAM, "a stream of Redis 8.6"),
+    STREAM_5(27, 14, Family.STREAM, "a stream of Redis 8.8"),
+    ARRAY(28, 14, Family.OTHER, "an array"),
+    HASH_TEMPLATE_LISTPACK(29, 15, Family.HASH, "a small hash with its template"),
+    HASH_TEMPLATE_LISTPACK_REF(30, 15, Family.HASH, "a small hash by a template of the snapshot"),
+    HASH_TEMPLATE_ARRAY(31, 15, Family.HASH, "a hash with its template"),
+    HASH_TEMPLATE_ARRAY_REF(32, 15, Family.HASH, "a hash by a template of the snapshot"),
+    BITMAP(33, 17, Family.STRING, "a compressed bitmap"),
+    SET_LISTPACK_EX(34, 17, Family.SET, "a small set with member TTLs of Redis 8.12"),
+    SET_METADATA(35, 17, Family.SET, "a set with member TTLs of Redis 8.12"),
+    PATH_HASH(23, 81, Family.OTHER, "a path hash"),
+    SET_2(24, 82, Family.SET, "a set with member TTLs of Valkey 10"),
     /** Not a key's value, but FUNCTION RESTORE takes it as a payload of the same layout. */
-    FUNCTION(245, 10, "a function library");
+    FUNCTION(245, 10, Family.OTHER, "a function library");
+
+    /** What a value is to applications, whatever its layout. */
+    enum Family {
+        STRING,
+        LIST,
+        SET,
+        SORTED_SET,
+        HASH,
+        STREAM,
+        /** Sync cannot take it apart, and copies it only as a payload. */
+        OTHER
+    }
 
     private static final @Nullable RdbType[] OF_REDIS = new @Nullable RdbType[256];
     private static final @Nullable RdbType[] OF_VALKEY = new @Nullable RdbType[256];
@@ -63,13 +75,16 @@ public enum RdbType {
     /** The type byte. */
     final int code;
 
+    final Family family;
     final String what;
 
     private final int since;
 
-    RdbType(int code, int since, String what) {
+    /** @param since the first RDB version that has it */
+    RdbType(int code, int since, Family family, String what) {
         this.code = code;
         this.since = since;
+        this.family = family;
         this.what = what;
     }
 
@@ -79,13 +94,21 @@ public enum RdbType {
      */
     static @Nullable RdbType of(int code, RdbFormat format) {
         RdbType type = (format.isValkey() ? OF_VALKEY : OF_REDIS)[code];
-        // In an earlier form a late number may mean something else: special builds of Redis 8.10 write a rate limit as
-        // 33.
+        // In an older RDB version a new byte may mean something else: some builds of Redis 8.10 use 33 for rate limits.
         boolean isLate = type != null && (format.isValkey() || code >= ARRAY.code) && type != FUNCTION;
         return type == null || (isLate && !format.mayHave(type.since())) ? null : type;
     }
 
-    /** The first form that has it. */
+    /** The type behind a reply to TYPE, for the types that older servers lack altogether; null for any other reply. */
+    static @Nullable RdbType newTypeNamed(String name) {
+        return switch (name) {
+            case "array" -> ARRAY;
+            case "pathhash" -> PATH_HASH;
+            default -> null;
+        };
+    }
+
+    /** The first RDB version that has it. */
     RdbFormat since() {
         return new RdbFormat(since);
     }
@@ -108,29 +131,36 @@ public enum RdbType {
                 List.of(STREAM_5, STREAM_4, STREAM_3, STREAM_2, STREAM).stream()
                         .filter(this::has)
                         .toList();
-            default -> List.of(this);
+            case STRING, LIST, SET, ZSET, HASH, ZSET_2, STREAM, MODULE_2, ARRAY, PATH_HASH, FUNCTION -> List.of(this);
+            case HASH_ZIPMAP, LIST_ZIPLIST, SET_INTSET, ZSET_ZIPLIST, HASH_ZIPLIST, LIST_QUICKLIST -> List.of(this);
         };
     }
 
     /** What a value of this type loses in one of its {@link #forms}, if it has it. */
     Set<Loss> mayLoseAs(RdbType as) {
-        Set<Loss> losses = holds();
+        Set<Loss> losses = EnumSet.noneOf(Loss.class);
+        losses.addAll(holds());
         losses.removeAll(as.holds());
         return losses;
     }
 
-    private Set<Loss> holds() {
+    /** The parts that a value of this type may have, and that some other forms lack. */
+    Set<Loss> holds() {
         return switch (this) {
-            case HASH_METADATA, HASH_LISTPACK_EX, HASH_2 -> EnumSet.of(Loss.FIELD_EXPIRY);
-            case SET_METADATA, SET_LISTPACK_EX, SET_2 -> EnumSet.of(Loss.MEMBER_EXPIRY);
-            case STREAM_4 -> EnumSet.of(Loss.DUPLICATE_IDS);
-            case STREAM_5 -> EnumSet.of(Loss.DUPLICATE_IDS, Loss.RELEASED_ENTRIES);
-            default -> EnumSet.noneOf(Loss.class);
+            case HASH_METADATA, HASH_LISTPACK_EX, HASH_2 -> Set.of(Loss.FIELD_EXPIRY);
+            case SET_METADATA, SET_LISTPACK_EX, SET_2 -> Set.of(Loss.MEMBER_EXPIRY);
+            case STREAM_4 -> Set.of(Loss.DUPLICATE_IDS);
+            case STREAM_5 -> Set.of(Loss.DUPLICATE_IDS, Loss.RELEASED_ENTRIES);
+            case STRING, BITMAP, STREAM, STREAM_2, STREAM_3, MODULE_2, ARRAY, PATH_HASH, FUNCTION -> Set.of();
+            case LIST, LIST_ZIPLIST, LIST_QUICKLIST, LIST_QUICKLIST_2, SET, SET_INTSET, SET_LISTPACK -> Set.of();
+            case ZSET, ZSET_2, ZSET_ZIPLIST, ZSET_LISTPACK, HASH, HASH_ZIPMAP, HASH_ZIPLIST, HASH_LISTPACK -> Set.of();
+            case HASH_TEMPLATE_LISTPACK, HASH_TEMPLATE_LISTPACK_REF, HASH_TEMPLATE_ARRAY, HASH_TEMPLATE_ARRAY_REF ->
+                Set.of();
         };
     }
 
     boolean isStream() {
-        return this == STREAM || this == STREAM_2 || this == STREAM_3 || this == STREAM_4 || this == STREAM_5;
+        return family == Family.STREAM;
     }
 
     /** Whether this form of a stream has what that one added. */

@@ -40,7 +40,7 @@ final class ValueCommands {
     void collection(boolean timed, LongUnaryOperator times)
             throws IOException, InterruptedException, RetryLaterException {
         String adding = adding();
-        boolean isHash = adding.equals("HSET");
+        boolean isHash = value.type().family == RdbType.Family.HASH;
         Elements.of(value, (name, its, expireAt) -> {
             byte[] member = name.bytes();
             if (its != null && !isHash) {
@@ -67,15 +67,13 @@ final class ValueCommands {
     }
 
     private String adding() {
-        return switch (value.type()) {
-            case LIST, LIST_ZIPLIST, LIST_QUICKLIST, LIST_QUICKLIST_2 -> "RPUSH";
-            case SET, SET_INTSET, SET_LISTPACK, SET_LISTPACK_EX, SET_METADATA, SET_2 -> "SADD";
-            case ZSET, ZSET_2, ZSET_ZIPLIST, ZSET_LISTPACK -> "ZADD";
-            case HASH, HASH_ZIPLIST, HASH_LISTPACK, HASH_2, HASH_METADATA, HASH_LISTPACK_EX -> "HSET";
-            case HASH_TEMPLATE_LISTPACK, HASH_TEMPLATE_LISTPACK_REF, HASH_TEMPLATE_ARRAY, HASH_TEMPLATE_ARRAY_REF ->
-                "HSET";
-            case STRING, BITMAP -> throw tooLarge("APPEND has the same limit");
-            default -> throw tooLarge("sync cannot build this type by commands");
+        return switch (value.type().family) {
+            case LIST -> "RPUSH";
+            case SET -> "SADD";
+            case SORTED_SET -> "ZADD";
+            case HASH -> "HSET";
+            case STRING -> throw tooLarge("APPEND has the same limit");
+            case STREAM, OTHER -> throw tooLarge("sync cannot build this type by commands");
         };
     }
 

@@ -45,19 +45,32 @@ public record ValueSize(long bytes, long elements, Kind kind) {
     static ValueSize of(StoredValue value, RdbFormat target)
             throws IOException, InterruptedException, RetryLaterException {
         RdbType type = value.type();
-        if (type == RdbType.STRING) {
-            return new ValueSize(ofText(new Piece.Encoded(value.bytes(), 0, value.length())), 0, Kind.OTHER);
-        }
-        if (type.isStream() || type == RdbType.LIST_QUICKLIST_2 || type == RdbType.LIST_QUICKLIST) {
-            long nodes = ofNodes(value);
-            // A server turns ziplists into listpacks, which may be shorter.
+        return switch (type.family) {
+            case STRING ->
+                new ValueSize(
+                        type == RdbType.BITMAP ? 0 : ofText(new Piece.Encoded(value.bytes(), 0, value.length())),
+                        0,
+                        Kind.OTHER);
+            case LIST -> ofList(value);
+            case SET -> ofElements(value, Kind.OTHER, target);
+            case SORTED_SET -> ofElements(value, Kind.SORTED_SET, target);
+            case HASH -> ofElements(value, Kind.HASH, target);
+            case STREAM -> new ValueSize(ofNodes(value), 0, Kind.OTHER);
+            case OTHER -> new ValueSize(0, 0, Kind.OTHER);
+        };
+    }
+
+    private static ValueSize ofList(StoredValue value) throws IOException, InterruptedException {
+        if (value.type() == RdbType.LIST_QUICKLIST) {
             return new ValueSize(
-                    type == RdbType.LIST_QUICKLIST ? nodes / 2 : nodes, 0, type.isStream() ? Kind.OTHER : Kind.LIST);
+                    ofNodes(value) / 2, 0, Kind.LIST); // a server turns ziplists into listpacks, which may be shorter
         }
-        boolean isHash = type.name().startsWith("HASH");
-        if (!isHash && !type.name().startsWith("SET") && !type.name().startsWith("ZSET")) {
-            return new ValueSize(0, 0, Kind.OTHER);
-        }
+        return new ValueSize(value.type() == RdbType.LIST_QUICKLIST_2 ? ofNodes(value) : 0, 0, Kind.LIST);
+    }
+
+    private static ValueSize ofElements(StoredValue value, Kind kind, RdbFormat target)
+            throws IOException, InterruptedException, RetryLaterException {
+        boolean isHash = kind == Kind.HASH;
         boolean sharesNames = isHash && target.knows(RdbType.HASH_TEMPLATE_LISTPACK.since());
         long[] sum = {0, 0};
         try {
@@ -69,8 +82,7 @@ public record ValueSize(long bytes, long elements, Kind kind) {
         } catch (OperatorNeededException | RdbDamageException e) {
             // What was read so far is a lower bound too, and the target judges the value itself.
         }
-        return new ValueSize(
-                sum[0], sum[1], isHash ? Kind.HASH : type.name().startsWith("ZSET") ? Kind.SORTED_SET : Kind.OTHER);
+        return new ValueSize(sum[0], sum[1], kind);
     }
 
     /** A server keeps the nodes of a list or a stream as they are. */

@@ -1,19 +1,17 @@
 package dev.lockstep.sync.internal.rdb;
 
 import java.io.IOException;
+import java.util.EnumMap;
+import java.util.Map;
+import java.util.Objects;
 
 /** Finds the end of a value in a snapshot: walks over its lengths, and does not look at its bytes. Not thread-safe. */
 final class ValueWalk {
 
     private final RdbWindow window;
-    // made once, not for every value
-    private final Part string = this::string;
-    private final Part pair = this::pair;
-    private final Part quicklistNode = this::quicklistNode;
-    private final Part memberWithText = this::memberWithText;
-    private final Part memberWithNumber = this::memberWithNumber;
-    private final Part pairWithTime = this::pairWithTime;
-    private final Part pairWithTtl = this::pairWithTtl;
+    /** Made once, not for every value. */
+    private final Map<RdbType, Part> layouts = new EnumMap<>(RdbType.class);
+
     private final StreamWalk stream;
     private final SnapshotBytes source;
     private final Templates templates;
@@ -24,110 +22,68 @@ final class ValueWalk {
         this.templates = templates;
         this.window = window;
         this.stream = new StreamWalk(window, false);
+        for (RdbType type : RdbType.values()) {
+            layouts.put(type, layout(type));
+        }
     }
 
     /** Goes from the first byte of a value of this type to the one after its last. */
     void over(RdbType type) throws IOException, InterruptedException {
-        switch (type) {
-            case STRING, HASH_ZIPMAP, LIST_ZIPLIST, SET_INTSET, ZSET_ZIPLIST, HASH_ZIPLIST -> window.skipString();
-            case HASH_LISTPACK, ZSET_LISTPACK, SET_LISTPACK, HASH_TEMPLATE_LISTPACK_REF, FUNCTION ->
-                window.skipString();
-            case LIST, SET, LIST_QUICKLIST -> each(string);
-            case LIST_QUICKLIST_2 -> each(quicklistNode);
-            case HASH -> each(pair);
-            case ZSET -> each(memberWithText);
-            case ZSET_2, SET_2 -> each(memberWithNumber);
-            case HASH_2 -> each(pairWithTime);
-            case HASH_METADATA -> {
-                window.skip(8);
-                each(pairWithTtl);
-            }
-            case HASH_LISTPACK_EX, SET_LISTPACK_EX -> {
-                window.skip(8);
-                window.skipString();
-            }
-            case SET_METADATA -> {
-                window.skip(8);
-                each(this::memberWithTtl);
-            }
-            case ARRAY -> array();
-            case PATH_HASH -> each(this::path);
-            case HASH_TEMPLATE_LISTPACK -> {
-                names();
-                window.skipString();
-            }
-            case HASH_TEMPLATE_ARRAY -> strings(names());
-            case HASH_TEMPLATE_ARRAY_REF -> strings(templates.size(window.count()));
-            case BITMAP -> {
-                window.count();
-                window.skipString();
-            }
-            case MODULE_2 -> {
-                window.number();
-                ModuleData.fields(window);
-            }
-            case STREAM, STREAM_2, STREAM_3, STREAM_4, STREAM_5 -> stream.over(type);
-        }
+        Objects.requireNonNull(layouts.get(type)).over();
     }
 
     private interface Part {
         void over() throws IOException, InterruptedException;
     }
 
+    /** A switch expression, so that the compiler names it when a type is missing. */
+    private Part layout(RdbType type) {
+        Part string = window::skipString;
+        Part number = window::number;
+        Part eightBytes = () -> window.skip(8); // a time, or a score
+        Part pair = both(string, string);
+        return switch (type) {
+            case STRING, HASH_ZIPMAP, LIST_ZIPLIST, SET_INTSET, ZSET_ZIPLIST, HASH_ZIPLIST -> string;
+            case HASH_LISTPACK, ZSET_LISTPACK, SET_LISTPACK, HASH_TEMPLATE_LISTPACK_REF, FUNCTION -> string;
+            case LIST, SET, LIST_QUICKLIST -> each(string);
+            case LIST_QUICKLIST_2 -> each(both(number, string));
+            case HASH -> each(pair);
+            case ZSET -> each(both(string, this::scoreAsText));
+            case ZSET_2, SET_2 -> each(both(string, eightBytes));
+            case HASH_2 -> each(both(pair, eightBytes));
+            case HASH_METADATA -> both(eightBytes, each(both(number, pair)));
+            case SET_METADATA -> both(eightBytes, each(both(number, string)));
+            case HASH_LISTPACK_EX, SET_LISTPACK_EX -> both(eightBytes, string);
+            case ARRAY -> this::array;
+            case PATH_HASH -> each(both(string, each(pair)));
+            case HASH_TEMPLATE_LISTPACK -> both(this::names, string);
+            case HASH_TEMPLATE_ARRAY -> () -> strings(names());
+            case HASH_TEMPLATE_ARRAY_REF -> () -> strings(templates.size(window.count()));
+            case BITMAP -> both(window::count, string);
+            case MODULE_2 -> both(number, () -> ModuleData.fields(window));
+            case STREAM, STREAM_2, STREAM_3, STREAM_4, STREAM_5 -> () -> stream.over(type);
+        };
+    }
+
+    private static Part both(Part first, Part second) {
+        return () -> {
+            first.over();
+            second.over();
+        };
+    }
+
     /** A count, and so many parts. Each has a byte at least, so that a wrong count ends where the snapshot does. */
-    private void each(Part part) throws IOException, InterruptedException {
-        for (long left = window.count(); left > 0; left--) {
-            part.over();
-        }
+    private Part each(Part part) {
+        return () -> {
+            for (long left = window.count(); left > 0; left--) {
+                part.over();
+            }
+        };
     }
 
-    private void tail(int bytes) throws IOException, InterruptedException {
-        window.skipString();
-        window.skip(bytes);
-    }
-
-    private void string() throws IOException, InterruptedException {
-        window.skipString();
-    }
-
-    private void memberWithNumber() throws IOException, InterruptedException {
-        tail(8);
-    }
-
-    private void pair() throws IOException, InterruptedException {
-        window.skipString();
-        window.skipString();
-    }
-
-    private void pairWithTime() throws IOException, InterruptedException {
-        window.skipString();
-        tail(8);
-    }
-
-    private void pairWithTtl() throws IOException, InterruptedException {
-        window.number();
-        pair();
-    }
-
-    private void quicklistNode() throws IOException, InterruptedException {
-        window.number();
-        window.skipString();
-    }
-
-    private void memberWithText() throws IOException, InterruptedException {
-        window.skipString();
+    private void scoreAsText() throws IOException, InterruptedException {
         int digits = window.octet();
         window.skip(digits >= 253 ? 0 : digits); // 253 to 255 are NaN and the infinities, without digits
-    }
-
-    private void memberWithTtl() throws IOException, InterruptedException {
-        window.number();
-        window.skipString();
-    }
-
-    private void path() throws IOException, InterruptedException {
-        window.skipString();
-        each(pair);
     }
 
     private void strings(long many) throws IOException, InterruptedException {
