@@ -17,13 +17,13 @@ import redis.clients.jedis.Jedis;
 /** Measures what a primary and its replica spend on one snapshot and the writes after it, beside {@code BGSAVE} and no backup. */
 public final class BackupCost {
 
-    private static final List<Options.Known> OPTIONS = List.of(
-            new Options.Known("--rounds", "counted rounds per way", 5, 1),
-            new Options.Known("--warmups", "rounds before, not counted", 1, 0),
-            new Options.Known("--millis", "how long a round writes, in milliseconds", 20_000, 1),
-            new Options.Known("--keys", "at the start", 500_000, 4),
-            new Options.Known("--rate", "writes per second", 25_000, 1),
-            new Options.Known("--heap", "of the backup's process, in MB", 256, 32));
+    private static final List<Options.Spec> OPTIONS = List.of(
+            new Options.Spec("--rounds", "counted rounds per way", 5, 1),
+            new Options.Spec("--warmups", "rounds before, not counted", 1, 0),
+            new Options.Spec("--millis", "how long a round writes, in milliseconds", 20_000, 1),
+            new Options.Spec("--keys", "at the start", 500_000, 4),
+            new Options.Spec("--rate", "writes per second", 25_000, 1),
+            new Options.Spec("--heap", "of the backup's process, in MB", 256, 32));
 
     private static final List<ResultTable.Column> FIGURES = List.of(
             new ResultTable.Column("primary's CPU, s", 2, true),
@@ -90,7 +90,7 @@ public final class BackupCost {
                         .config("appendonly", "no")
                         .config("repl-diskless-sync-delay", "0")
                         .start();
-                Jedis jedis = Servers.patientClient(source.primary());
+                Jedis jedis = Servers.jedis(source.primary());
                 MixedWrites writes = new MixedWrites(source.primary().port(), 20_000)) {
             CopyData.TOGETHER.fill(jedis, options.number("--keys"));
             jedis.waitReplicas(1, 0);
@@ -119,14 +119,14 @@ public final class BackupCost {
         Path folder = primary.directory().resolve("backup");
         Spent primaryBefore = Spent.of(primary);
         Spent replicaBefore = Spent.of(replica);
-        CopyMethod.Cost own = new CopyMethod.Cost(0, 0, 0, 0);
+        CopyMethod.Cost backupCost = new CopyMethod.Cost(0, 0, 0, 0);
         double rate;
         try {
             if (way == Way.LOCKSTEP) {
                 try (BackupProcess backup = BackupProcess.backUp(primary.port(), folder, options.number("--heap"))) {
                     rate = write();
                     backup.awaitMoment();
-                    own = backup.end().taken(0);
+                    backupCost = backup.end().cost(0);
                 }
                 LockstepCopier.remove(folder);
             } else {
@@ -149,8 +149,8 @@ public final class BackupCost {
             atReplica.cpuSeconds,
             (double) atReplica.forks,
             rate,
-            own.cpuSeconds(),
-            own.peakMegabytes()
+            backupCost.cpuSeconds(),
+            backupCost.peakMegabytes()
         };
     }
 

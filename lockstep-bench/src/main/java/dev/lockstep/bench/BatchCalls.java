@@ -41,16 +41,16 @@ final class BatchCalls implements Calls {
 
     @Override
     public void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {
-        gather(new PendingCall(key, null, whenAnswered));
+        buffer(new PendingCall(key, null, whenAnswered));
     }
 
     @Override
     public void set(
             String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {
-        gather(new PendingCall(key, value, whenAnswered));
+        buffer(new PendingCall(key, value, whenAnswered));
     }
 
-    private void gather(PendingCall call) {
+    private void buffer(PendingCall call) {
         gathered.add(call);
         if (gathered.size() == window) {
             flush();

@@ -15,14 +15,14 @@ import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
-/** What one client costs beside plain Lettuce: the server for reads through {@code primary()}, and its own process while it is idle. */
+/** Compares with plain Lettuce what reads through {@code primary()} cost the server, and what an idle client costs its process. */
 public final class ClientCost {
 
-    private static final List<Options.Known> OPTIONS = List.of(
-            new Options.Known("--reads", "reads in each round, 100 a second", 1_000, 1),
-            new Options.Known("--rounds", "rounds of each client, by turns", 5, 1),
-            new Options.Known("--idle", "seconds that the processes idle before the count", 240, 0),
-            new Options.Known("--count", "seconds to count their processor time", 60, 1));
+    private static final List<Options.Spec> OPTIONS = List.of(
+            new Options.Spec("--reads", "reads in each round, 100 a second", 1_000, 1),
+            new Options.Spec("--rounds", "rounds of each client, by turns", 5, 1),
+            new Options.Spec("--idle", "seconds that the processes idle before the count", 240, 0),
+            new Options.Spec("--count", "seconds to count their processor time", 60, 1));
 
     private static final long BETWEEN_READS = TimeUnit.MILLISECONDS.toNanos(10);
 
@@ -59,7 +59,7 @@ public final class ClientCost {
                 theirs[round] = measure(primary, reads, () -> lettuce.sync().get("key"));
                 // Open only for its own turn, since its polls would count for Lettuce too.
                 try (Lockstep lockstep =
-                        Lockstep.builder(Servers.patient(redis).build()).connect()) {
+                        Lockstep.builder(Servers.deployment(redis).build()).connect()) {
                     lockstep.primary().sync().get("key");
                     ours[round] = measure(
                             primary, reads, () -> lockstep.primary().sync().get("key"));

@@ -23,12 +23,12 @@ import java.util.concurrent.atomic.AtomicBoolean;
 /** Measures how long a cut-over pauses the writes of a source, by both ways to compare. Prints a Markdown table. */
 public final class CutOverPause {
 
-    private static final List<Options.Known> OPTIONS = List.of(
-            new Options.Known("--rounds", "short cut-overs for each number of keys", 15, 1),
-            new Options.Known("--every", "of so many rounds, one also has a cut-over that compares in the pause", 5, 1),
-            new Options.Known("--keys", "the least number of keys", 6_000, 1),
-            new Options.Known("--sizes", "how many numbers of keys, each ten times the one before", 3, 1),
-            new Options.Known("--rate", "writes per second", 2_000, 1));
+    private static final List<Options.Spec> OPTIONS = List.of(
+            new Options.Spec("--rounds", "short cut-overs for each number of keys", 15, 1),
+            new Options.Spec("--every", "of so many rounds, one also has a cut-over that compares in the pause", 5, 1),
+            new Options.Spec("--keys", "the least number of keys", 6_000, 1),
+            new Options.Spec("--sizes", "how many numbers of keys, each ten times the one before", 3, 1),
+            new Options.Spec("--rate", "writes per second", 2_000, 1));
 
     private static final int TYPES_WRITTEN = 6;
     private static final String FILL =
@@ -99,12 +99,12 @@ public final class CutOverPause {
     /** Copies everything to the emptied target, and cuts over. */
     private double pauseMillis(boolean brief, int written) throws InterruptedException, IOException {
         target.primary().command("FLUSHALL");
-        Deployment from = Servers.patient(source).build();
-        Deployment to = Servers.patient(target).build();
+        Deployment from = Servers.deployment(source).build();
+        Deployment to = Servers.deployment(target).build();
         Path spool = Files.createTempDirectory("lockstep-bench");
-        AtomicBoolean over = new AtomicBoolean();
+        AtomicBoolean stopped = new AtomicBoolean();
         CompletableFuture<Void> load = CompletableFuture.runAsync(
-                () -> write(written, over), task -> new Thread(task, "bench-writes").start());
+                () -> write(written, stopped), task -> new Thread(task, "bench-writes").start());
         try (Sync sync = Sync.from(from).to(to).spool(spool).start()) {
             List<VerifyResult> results = new ArrayList<>();
             Proof live = Verify.between(from, to).liveProof(results::add);
@@ -114,16 +114,16 @@ public final class CutOverPause {
             }
             return end.paused().toNanos() / 1e6;
         } finally {
-            over.set(true);
+            stopped.set(true);
             source.primary().command("CLIENT", "UNPAUSE");
             load.join();
             LockstepCopier.remove(spool);
         }
     }
 
-    private void write(int keysOfEachType, AtomicBoolean over) {
+    private void write(int keysOfEachType, AtomicBoolean stopped) {
         try (MixedWrites writes = new MixedWrites(source.primary().port(), keysOfEachType)) {
-            while (!over.get()) {
+            while (!stopped.get()) {
                 writes.run(options.number("--rate"), Duration.ofMillis(100).toNanos(), () -> {});
             }
         } catch (IOException e) {

@@ -32,9 +32,9 @@ public final class DatabaseCosts {
     private static final int MANY = 16;
     private static final int WRITES_A_SECOND = 100;
 
-    private static final List<Options.Known> OPTIONS = Stream.concat(
+    private static final List<Options.Spec> OPTIONS = Stream.concat(
                     Options.rounds(9, 1_000, 3).stream(),
-                    Stream.of(new Options.Known("--load", "only this load, from 1 to 7; 0 for all", 0, 0)))
+                    Stream.of(new Options.Spec("--load", "only this load, from 1 to 7; 0 for all", 0, 0)))
             .toList();
 
     private static final List<ResultTable.Column> FIGURES = List.of(
@@ -87,12 +87,12 @@ public final class DatabaseCosts {
                 List<ProductCache> caches = List.of(
                         ProductCache.lockstep(database, products, Agreement.NEVER_OLDER),
                         ProductCache.lockstep(database, products, Agreement.SOON_EQUAL),
-                        ProductCache.aside(
+                        ProductCache.cacheAside(
                                 "Lockstep",
                                 lockstep.primary().sync(),
                                 lockstep.primary().async(),
                                 products),
-                        ProductCache.aside("Lettuce", lettuce.sync(), lettuce.async(), products));
+                        ProductCache.cacheAside("Lettuce", lettuce.sync(), lettuce.async(), products));
                 new DatabaseCosts(redis.primary(), products, options).compare(caches, evidence);
                 evidence.write();
                 return evidence;

@@ -97,7 +97,7 @@ public final class DrillTotals {
         lateness(caches);
     }
 
-    /** Holds the writers of Lockstep's caches against their 2 s, which no verdict does. */
+    /** Counts how often the writers of Lockstep's caches recovered within 2 s. No verdict checks that. */
     private void lateness(Map<String, List<JsonNode>> caches) {
         List<JsonNode> faults = drills.stream()
                 .flatMap(drill -> drill.required("databaseFaults").valueStream())
@@ -113,7 +113,7 @@ public final class DrillTotals {
                 "Faults after which they missed their 2 s",
                 ours.keySet().stream()
                         .map(cache -> number(faults.stream()
-                                .filter(fault -> back(fault, cache)
+                                .filter(fault -> recoveryMillis(fault, cache)
                                         > fault.required("dueMillis").asLong())
                                 .count()))
                         .toList());
@@ -127,22 +127,22 @@ public final class DrillTotals {
     }
 
     /** {@link Long#MAX_VALUE} if the drill ended first. */
-    private static long back(JsonNode fault, String cache) {
-        long back = fault.required("backMillis").required(cache).asLong();
-        return back < 0 ? Long.MAX_VALUE : back;
+    private static long recoveryMillis(JsonNode fault, String cache) {
+        long recoveryMillis = fault.required("backMillis").required(cache).asLong();
+        return recoveryMillis < 0 ? Long.MAX_VALUE : recoveryMillis;
     }
 
     private static String latest(List<JsonNode> faults, String cache) {
         List<JsonNode> alone = faults.stream()
                 .filter(fault -> fault.required("alone").asBoolean())
                 .toList();
-        if (alone.stream().anyMatch(fault -> back(fault, cache) == Long.MAX_VALUE)) {
+        if (alone.stream().anyMatch(fault -> recoveryMillis(fault, cache) == Long.MAX_VALUE)) {
             return "not back";
         }
         return alone.stream()
                 .map(fault -> Math.max(
                         0,
-                        back(fault, cache)
+                        recoveryMillis(fault, cache)
                                 - fault.required("backWithoutCacheMillis").asLong()))
                 .max(Long::compare)
                 .map(DrillTotals::number)
@@ -199,9 +199,9 @@ public final class DrillTotals {
                         each -> each.required(by).asString(), LinkedHashMap::new, Collectors.toList()));
     }
 
-    private void head(String corner, List<String> columns) {
+    private void head(String firstTitle, List<String> columns) {
         text.append('\n');
-        row(corner, columns);
+        row(firstTitle, columns);
         text.append("\n|").append("---|".repeat(1 + columns.size()));
     }
 

@@ -63,23 +63,23 @@ final class DurableRound {
 
     /** Runs the writers of one thread. A writer starts its next write when its last one, the oldest in flight, has ended. */
     private void write(int first, long end) throws Exception {
-        Deque<CompletableFuture<?>> underWay = new ArrayDeque<>();
+        Deque<CompletableFuture<?>> inFlight = new ArrayDeque<>();
         int writer = first;
         for (int n = first; System.nanoTime() - end < 0; n += method.threads()) {
             if (writer >= writers) {
                 writer = first;
             }
-            if (underWay.size() == (writers - first + method.threads() - 1) / method.threads()) {
-                underWay.removeFirst().get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+            if (inFlight.size() == (writers - first + method.threads() - 1) / method.threads()) {
+                inFlight.removeFirst().get(PATIENCE_SECONDS, TimeUnit.SECONDS);
             }
             long start = System.nanoTime();
-            underWay.add(method.write()
+            inFlight.add(method.write()
                     .of(writer, "key:" + n % KEYS, VALUE)
                     .whenComplete((ok, failure) -> latencies.recordValue(System.nanoTime() - start))
                     .toCompletableFuture());
             writer += method.threads();
         }
-        for (CompletableFuture<?> last : underWay) {
+        for (CompletableFuture<?> last : inFlight) {
             last.get(PATIENCE_SECONDS, TimeUnit.SECONDS);
         }
     }

@@ -17,9 +17,9 @@ import java.util.stream.Stream;
 public final class DurableWrites {
 
     private static final int REPLICAS = 2;
-    private static final List<Options.Known> OPTIONS = Stream.concat(
+    private static final List<Options.Spec> OPTIONS = Stream.concat(
                     Options.rounds(7, 1_000, 2).stream(),
-                    Stream.of(new Options.Known("--writers", "only with so many; 0 for 1, 16, 64 and 256", 0, 0)))
+                    Stream.of(new Options.Spec("--writers", "only with so many; 0 for 1, 16, 64 and 256", 0, 0)))
             .toList();
 
     private static final List<ResultTable.Column> FIGURES = List.of(

@@ -43,11 +43,11 @@ final class Evidence {
             List<ResultTable.Column> columns,
             List<C> contenders,
             Function<C, String> name,
-            Turns.Play<C> play)
+            Turns.Play<C> round)
             throws InterruptedException {
         Map<String, List<double[]>> rounds = new LinkedHashMap<>();
-        Turns.take(contenders, options.number("--warmups"), options.number("--rounds"), play)
-                .forEach((contender, its) -> rounds.put(name.apply(contender), its));
+        Turns.take(contenders, options.number("--warmups"), options.number("--rounds"), round)
+                .forEach((contender, figures) -> rounds.put(name.apply(contender), figures));
         add(new ResultTable(load, columns, rounds));
     }
 

@@ -67,7 +67,7 @@ public final class FailoverDelay {
 
     /** A JVM that has just started on a busy machine may need seconds for its first connection. */
     private static void warmUp(LocalDeployment redis) {
-        Lockstep.builder(Servers.patient(redis).build()).connect().close();
+        Lockstep.builder(Servers.deployment(redis).build()).connect().close();
     }
 
     private static LocalRedis servers(boolean cluster) {
@@ -87,11 +87,11 @@ public final class FailoverDelay {
         List<LocalServer> replicas = redis.replicas(primary);
         AtomicLong writableAt = new AtomicLong();
         AtomicLong successAt = new AtomicLong();
-        AtomicBoolean over = new AtomicBoolean();
+        AtomicBoolean stopped = new AtomicBoolean();
         CountDownLatch held = new CountDownLatch(CALLERS);
         List<Thread> threads = new ArrayList<>();
         for (LocalServer replica : replicas) {
-            threads.add(start(() -> probe(replica, tag + ":probe", writableAt, over)));
+            threads.add(start(() -> probe(replica, tag + ":probe", writableAt, stopped)));
         }
         primary.kill();
         long killedAt = System.nanoTime();
@@ -115,7 +115,7 @@ public final class FailoverDelay {
             }
             LockSupport.parkNanos(1_000_000);
         }
-        over.set(true);
+        stopped.set(true);
         for (Thread thread : threads) {
             thread.join();
         }
@@ -138,8 +138,8 @@ public final class FailoverDelay {
     }
 
     /** Writes directly to the replica until it accepts a write, which proves that it was promoted. */
-    private static void probe(LocalServer replica, String key, AtomicLong writableAt, AtomicBoolean over) {
-        while (!over.get() && writableAt.get() == 0) {
+    private static void probe(LocalServer replica, String key, AtomicLong writableAt, AtomicBoolean stopped) {
+        while (!stopped.get() && writableAt.get() == 0) {
             try {
                 if ("OK".equals(String.valueOf(replica.command("SET", key, "1")))) {
                     writableAt.compareAndSet(0, System.nanoTime());
@@ -173,15 +173,15 @@ public final class FailoverDelay {
     }
 
     private static boolean isInStep(Node replica, Node primary) {
-        Position stands = replica.position();
-        Position leads = primary.position();
+        Position atReplica = replica.position();
+        Position atPrimary = primary.position();
         return replica.reachable()
                 && replica.info() != null
                 && replica.info().role() == Role.REPLICA
                 && replica.info().linkUp()
-                && stands != null
-                && leads != null
-                && stands.history().equals(leads.history());
+                && atReplica != null
+                && atPrimary != null
+                && atReplica.history().equals(atPrimary.history());
     }
 
     private void summary() {

@@ -17,13 +17,13 @@ import redis.clients.jedis.args.FlushMode;
  */
 public final class FullCopy {
 
-    private static final List<Options.Known> OPTIONS = List.of(
-            new Options.Known("--rounds", "counted copies per data set and way", 5, 1),
-            new Options.Known("--warmups", "rounds before, not counted", 0, 0),
-            new Options.Known("--strings", "how many strings", 1_500_000, 1),
-            new Options.Known("--others", "how many hashes, lists, sets and sorted sets together", 500_000, 1),
-            new Options.Known("--data", "only this data set, from 1 on; 0 for all", 0, 0),
-            new Options.Known("--heap", "of a copying process, in MB", 256, 32));
+    private static final List<Options.Spec> OPTIONS = List.of(
+            new Options.Spec("--rounds", "counted copies per data set and way", 5, 1),
+            new Options.Spec("--warmups", "rounds before, not counted", 0, 0),
+            new Options.Spec("--strings", "how many strings", 1_500_000, 1),
+            new Options.Spec("--others", "how many hashes, lists, sets and sorted sets together", 500_000, 1),
+            new Options.Spec("--data", "only this data set, from 1 on; 0 for all", 0, 0),
+            new Options.Spec("--heap", "of a copying process, in MB", 256, 32));
 
     private static final List<ResultTable.Column> FIGURES = List.of(
             new ResultTable.Column("keys/s", 0, false),
@@ -112,7 +112,7 @@ public final class FullCopy {
     }
 
     private static void empty(LocalServer server) {
-        try (Jedis jedis = Servers.patientClient(server)) {
+        try (Jedis jedis = Servers.jedis(server)) {
             jedis.flushAll(FlushMode.SYNC);
         }
     }

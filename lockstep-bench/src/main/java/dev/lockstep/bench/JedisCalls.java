@@ -47,13 +47,13 @@ final class JedisCalls implements Calls {
 
     @Override
     public void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {
-        gather(new PendingCall(pipeline().get(key), whenAnswered));
+        buffer(new PendingCall(pipeline().get(key), whenAnswered));
     }
 
     @Override
     public void set(
             String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {
-        gather(new PendingCall(pipeline().set(key, value), whenAnswered));
+        buffer(new PendingCall(pipeline().set(key, value), whenAnswered));
     }
 
     private AbstractPipeline pipeline() {
@@ -63,7 +63,7 @@ final class JedisCalls implements Calls {
         return pipeline;
     }
 
-    private void gather(PendingCall call) {
+    private void buffer(PendingCall call) {
         gathered.add(call);
         if (gathered.size() == window) {
             flush();

@@ -15,12 +15,12 @@ import redis.clients.jedis.Jedis;
 /** Measures a copy key by key beside one by PSYNC: its speed, and its load on the source. Prints a Markdown table. */
 public final class KeyByKey {
 
-    private static final List<Options.Known> OPTIONS = List.of(
-            new Options.Known("--rounds", "counted copies for each way", 5, 1),
-            new Options.Known("--warmups", "rounds before, not counted", 1, 0),
-            new Options.Known("--millis", "how long the writes after each full copy take, in milliseconds", 3_000, 1),
-            new Options.Known("--keys", "hashes, lists, sets and sorted sets together", 100_000, 1),
-            new Options.Known("--rate", "writes per second", 2_000, 1));
+    private static final List<Options.Spec> OPTIONS = List.of(
+            new Options.Spec("--rounds", "counted copies for each way", 5, 1),
+            new Options.Spec("--warmups", "rounds before, not counted", 1, 0),
+            new Options.Spec("--millis", "how long the writes after each full copy take, in milliseconds", 3_000, 1),
+            new Options.Spec("--keys", "hashes, lists, sets and sorted sets together", 100_000, 1),
+            new Options.Spec("--rate", "writes per second", 2_000, 1));
 
     private static final List<ResultTable.Column> FIGURES = List.of(
             new ResultTable.Column("keys/s", 0, true),
@@ -29,8 +29,8 @@ public final class KeyByKey {
 
     private static final Duration BOUND = Duration.ofMinutes(10);
 
-    /** @param right what the source's user gets or loses */
-    private record Way(String name, String right) {}
+    /** @param aclRule grants or denies PSYNC to the source's user */
+    private record Way(String name, String aclRule) {}
 
     private KeyByKey() {}
 
@@ -56,7 +56,7 @@ public final class KeyByKey {
                     List.of(new Way("Key by key, told by tracking", "-psync"), new Way("By PSYNC", "+psync")),
                     Way::name,
                     way -> {
-                        source.primary().command("ACL", "SETUSER", "default", way.right());
+                        source.primary().command("ACL", "SETUSER", "default", way.aclRule());
                         try {
                             return round(source, target, options);
                         } catch (IOException e) {
@@ -75,8 +75,8 @@ public final class KeyByKey {
         double idle = cpuSeconds(source);
         long begun = System.nanoTime();
         try (MixedWrites writes = new MixedWrites(source.primary().port(), 500);
-                Sync sync = Sync.from(Servers.patient(source).build())
-                        .to(Servers.patient(target).build())
+                Sync sync = Sync.from(Servers.deployment(source).build())
+                        .to(Servers.deployment(target).build())
                         .spool(spool)
                         .start()) {
             awaitInStep(sync);
@@ -100,7 +100,7 @@ public final class KeyByKey {
         }
     }
 
-    /** With that of the child processes, which write the snapshots. */
+    /** Includes the CPU time of the child processes, which write the snapshots. */
     private static double cpuSeconds(LocalDeployment server) {
         return String.valueOf(server.primary().command("INFO", "cpu"))
                 .lines()

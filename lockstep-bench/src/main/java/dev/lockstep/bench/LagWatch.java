@@ -18,21 +18,21 @@ final class LagWatch {
     private final Thread thread;
     private Histogram lags = new Histogram(3); // guarded by this
     private volatile long seen;
-    private volatile boolean over;
+    private volatile boolean stopped;
 
     LagWatch(int port, Marks marks) {
         this.server = new Jedis("127.0.0.1", port);
         this.marks = marks;
-        this.thread = new Thread(this::look, "bench-lag-" + port);
+        this.thread = new Thread(this::poll, "bench-lag-" + port);
         thread.setDaemon(true);
         thread.start();
     }
 
-    private void look() {
-        while (!over) {
-            String told = server.get(MixedWrites.MARK);
+    private void poll() {
+        while (!stopped) {
+            String reply = server.get(MixedWrites.MARK);
             long now = System.nanoTime();
-            long latest = told == null ? 0 : Long.parseLong(told);
+            long latest = reply == null ? 0 : Long.parseLong(reply);
             synchronized (this) {
                 for (long mark = seen + 1; mark <= latest; mark++) {
                     lags.recordValue(Math.max(0, now - marks.time(mark)));
@@ -55,7 +55,7 @@ final class LagWatch {
     }
 
     void end() throws InterruptedException {
-        over = true;
+        stopped = true;
         thread.join();
         server.close();
     }

@@ -24,9 +24,9 @@ import java.util.stream.Stream;
  */
 public final class Latency {
     private static final int THREADS = 16;
-    private static final List<Options.Known> OPTIONS = Stream.concat(
+    private static final List<Options.Spec> OPTIONS = Stream.concat(
                     Options.rounds(10, 1_000, 1).stream(),
-                    Stream.of(new Options.Known("--rate", "calls per second; 0 for 1,000 and 10,000", 0, 0)))
+                    Stream.of(new Options.Spec("--rate", "calls per second; 0 for 1,000 and 10,000", 0, 0)))
             .toList();
 
     private final Keys keys = new Keys();
@@ -49,18 +49,18 @@ public final class Latency {
         Servers servers = new Servers(0, 0);
         try (LocalDeployment deployment = servers.start();
                 Lockstep cache =
-                        Lockstep.builder(Servers.patient(deployment).build()).connect();
+                        Lockstep.builder(Servers.deployment(deployment).build()).connect();
                 OtherClients peers = servers.peers(deployment)) {
             out.println("GET and SET in turn from " + THREADS + " threads, values of 100 bytes, 10,000 keys; "
                     + deployment.serverVersion() + ", " + servers + "; " + options.rounds() + ".");
-            List<Contender> contenders = peers.beside(cache);
+            List<Contender> contenders = peers.withLockstep(cache);
             keys.fill(contenders.get(0).calls().apply(1));
             warmUp(contenders);
             int only = options.number("--rate");
             for (int rate : only == 0 ? List.of(1_000, 10_000) : List.of(only)) {
                 Map<String, List<double[]>> rounds = new LinkedHashMap<>();
                 Turns.take(contenders, options.number("--warmups"), options.number("--rounds"), one -> round(one, rate))
-                        .forEach((contender, its) -> rounds.put(contender.name(), its));
+                        .forEach((contender, latencies) -> rounds.put(contender.name(), latencies));
                 out.print("\n" + new LatencyTable(rate, rounds).markdown());
             }
         } finally {

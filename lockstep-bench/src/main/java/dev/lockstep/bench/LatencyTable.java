@@ -25,19 +25,20 @@ record LatencyTable(int perSecond, Map<String, List<double[]>> rounds) {
         StringBuilder behind = new StringBuilder();
         boolean first = true;
         for (Map.Entry<String, List<double[]>> client : rounds.entrySet()) {
-            List<double[]> its = client.getValue();
+            List<double[]> latencies = client.getValue();
             text.append("| ").append(client.getKey()).append(" |");
             for (int perMille : PER_MILLE) {
-                double figure = ofAll(its, perMille);
-                Ratios ratios = Ratios.of(ofEach(ours, perMille), ofEach(its, perMille));
+                double figure = ofAll(latencies, perMille);
+                Ratios ratios = Ratios.of(ofEach(ours, perMille), ofEach(latencies, perMille));
                 text.append(format(
                         " %,.0f | %s |", figure, first ? "" : ratios.withRange(ofAll(ours, perMille) / figure)));
             }
             text.append('\n');
             first = false;
-            long late = its.stream().filter(this::isBehind).count();
+            long late = latencies.stream().filter(this::isBehind).count();
             if (late > 0) {
-                behind.append(format(" **%s did not keep up** in %d of %d rounds.", client.getKey(), late, its.size()));
+                behind.append(
+                        format(" **%s did not keep up** in %d of %d rounds.", client.getKey(), late, latencies.size()));
             }
         }
         int calls = ours.stream().mapToInt(round -> round.length).sum();

@@ -30,7 +30,7 @@ import org.redisson.api.RLocalCachedMap;
 public final class NearCacheHits {
 
     private static final int ENTRIES = 8192;
-    private static final List<Options.Known> OPTIONS = Options.rounds(9, 1_000, 5);
+    private static final List<Options.Spec> OPTIONS = Options.rounds(9, 1_000, 5);
     private static final List<ResultTable.Column> FIGURES =
             List.of(new ResultTable.Column("hits/s", 0, true), new ResultTable.Column("misses", 0, false));
     private static final Duration PATIENCE = Duration.ofSeconds(30);

@@ -22,21 +22,21 @@ record Options(Map<String, Integer> numbers, @Nullable Path out, String command)
      * An option that takes a number.
      *
      * @param option its name, such as {@code --rounds}
-     * @param usual its default
+     * @param byDefault its default
      * @param least its lowest value
      */
-    record Known(String option, String meaning, int usual, int least) {}
+    record Spec(String option, String meaning, int byDefault, int least) {}
 
     /** The options that most benchmarks share. */
-    static List<Known> rounds(int rounds, int millis, int warmups) {
+    static List<Spec> rounds(int rounds, int millis, int warmups) {
         return List.of(
-                new Known("--rounds", "counted rounds per load and client", rounds, 1),
-                new Known("--millis", "how long a round takes, in milliseconds", millis, 1),
-                new Known("--warmups", "rounds before, not counted", warmups, 0));
+                new Spec("--rounds", "counted rounds per load and client", rounds, 1),
+                new Spec("--millis", "how long a round takes, in milliseconds", millis, 1),
+                new Spec("--warmups", "rounds before, not counted", warmups, 0));
     }
 
     /** Reads the command line of {@code benchmark}. On wrong usage it prints the reason, and exits with code 2. */
-    static Options parse(Class<?> benchmark, List<Known> known, String... arguments) {
+    static Options parse(Class<?> benchmark, List<Spec> known, String... arguments) {
         try {
             return read(benchmark, known, arguments);
         } catch (IllegalArgumentException e) {
@@ -47,32 +47,32 @@ record Options(Map<String, Integer> numbers, @Nullable Path out, String command)
     }
 
     /** @throws IllegalArgumentException with the mistake and the usage text */
-    static Options read(Class<?> benchmark, List<Known> known, String... arguments) {
+    static Options read(Class<?> benchmark, List<Spec> known, String... arguments) {
         String start = "java -cp lockstep-bench/target/lockstep-bench.jar " + benchmark.getName();
-        Map<String, Known> byName = new LinkedHashMap<>();
+        Map<String, Spec> byName = new LinkedHashMap<>();
         Map<String, Integer> numbers = new LinkedHashMap<>();
-        for (Known each : known) {
+        for (Spec each : known) {
             byName.put(each.option(), each);
-            numbers.put(each.option(), each.usual());
+            numbers.put(each.option(), each.byDefault());
         }
         Path out = null;
         for (int i = 0; i < arguments.length; i += 2) {
             String value = i + 1 < arguments.length ? arguments[i + 1] : "nothing";
-            Known its = byName.get(arguments[i]);
+            Spec option = byName.get(arguments[i]);
             if (arguments[i].equals(OUT) && i + 1 < arguments.length) {
                 out = Path.of(value);
-            } else if (its == null) {
+            } else if (option == null) {
                 throw new IllegalArgumentException(
                         "Unknown option " + arguments[i] + " " + value + "\n" + usage(start, known));
             } else {
-                numbers.put(its.option(), number(its, value, usage(start, known)));
+                numbers.put(option.option(), number(option, value, usage(start, known)));
             }
         }
         String command = arguments.length == 0 ? start : start + " " + String.join(" ", arguments);
         return new Options(numbers, out, command);
     }
 
-    private static int number(Known option, String text, String usage) {
+    private static int number(Spec option, String text, String usage) {
         if (!text.matches("0|[1-9][0-9]{0,6}") || Integer.parseInt(text) < option.least()) {
             throw new IllegalArgumentException(
                     option.option() + " expects a number from " + option.least() + ", got " + text + "\n" + usage);
@@ -80,10 +80,10 @@ record Options(Map<String, Integer> numbers, @Nullable Path out, String command)
         return Integer.parseInt(text);
     }
 
-    private static String usage(String start, List<Known> known) {
+    private static String usage(String start, List<Spec> known) {
         List<String> lines = new ArrayList<>(List.of("Usage: " + start + " [OPTION VALUE]..."));
-        for (Known each : known) {
-            lines.add("  %-12s %s (%d)".formatted(each.option() + " N", each.meaning(), each.usual()));
+        for (Spec each : known) {
+            lines.add("  %-12s %s (%d)".formatted(each.option() + " N", each.meaning(), each.byDefault()));
         }
         lines.add("  %-12s %s".formatted(OUT + " DIR", "writes the rounds as JSON and a drawing there"));
         return String.join("\n", lines);

@@ -106,7 +106,7 @@ final class OtherClients implements AutoCloseable {
     }
 
     /** Lockstep's primary view first, and then these clients. */
-    List<Contender> beside(Lockstep cache) {
+    List<Contender> withLockstep(Lockstep cache) {
         return Stream.concat(Stream.of(LettuceCalls.contender("Lockstep", cache.primary())), contenders.stream())
                 .toList();
     }

@@ -19,18 +19,18 @@ record ProcessCopy(String name, Class<?> main, int heapMegabytes) implements Cop
 
     @Override
     public Cost copy(LocalServer source, LocalServer target) throws IOException, InterruptedException {
-        long asked = System.currentTimeMillis();
+        long launchedAt = System.currentTimeMillis();
         Process process = start(
                 main,
                 heapMegabytes,
                 List.of(Integer.toString(source.port()), Integer.toString(target.port())),
                 ProcessBuilder.Redirect.INHERIT);
         try {
-            String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+            String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
             if (!process.waitFor(BOUND_MINUTES, TimeUnit.MINUTES) || process.exitValue() != 0) {
-                throw new IllegalStateException(name + " failed: " + said);
+                throw new IllegalStateException(name + " failed: " + output);
             }
-            return ProcessUsage.parse(said).taken(asked);
+            return ProcessUsage.parse(output).cost(launchedAt);
         } finally {
             process.destroy(); // so that it removes its folder
         }

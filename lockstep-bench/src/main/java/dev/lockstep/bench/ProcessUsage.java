@@ -31,10 +31,10 @@ record ProcessUsage(long began, long millis, long cpuMillis, long peakKilobytes)
     }
 
     /** Finds the usage line in the output of a process. */
-    static ProcessUsage parse(String said) {
-        Matcher line = LINE.matcher(said);
+    static ProcessUsage parse(String output) {
+        Matcher line = LINE.matcher(output);
         if (!line.find()) {
-            throw new IllegalStateException("A process did not say what it used: " + said);
+            throw new IllegalStateException("A process did not say what it used: " + output);
         }
         return new ProcessUsage(
                 Long.parseLong(line.group(1)),
@@ -43,9 +43,9 @@ record ProcessUsage(long began, long millis, long cpuMillis, long peakKilobytes)
                 Long.parseLong(line.group(4)));
     }
 
-    /** @param asked when the process was launched, in milliseconds since 1970 */
-    CopyMethod.Cost taken(long asked) {
-        return new CopyMethod.Cost(millis / 1e3, (began - asked) / 1e3, cpuMillis / 1e3, peakKilobytes / 1024.0);
+    /** @param launchedAt when the process was launched, in milliseconds since 1970 */
+    CopyMethod.Cost cost(long launchedAt) {
+        return new CopyMethod.Cost(millis / 1e3, (began - launchedAt) / 1e3, cpuMillis / 1e3, peakKilobytes / 1024.0);
     }
 
     @Override

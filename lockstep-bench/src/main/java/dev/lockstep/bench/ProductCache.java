@@ -43,7 +43,7 @@ record ProductCache(String name, Read read, Write write) {
     }
 
     /** Plain cache-aside: GET, else load and SET; DEL after the commit. It does not wait for the reply to SET. */
-    static ProductCache aside(
+    static ProductCache cacheAside(
             String client,
             RedisClusterCommands<String, String> redis,
             RedisClusterAsyncCommands<String, String> later,

@@ -48,12 +48,12 @@ final class ReplicatorCopier {
     private void take(Event event) {
         if (event instanceof DumpKeyValuePair pair) {
             Long expires = pair.getExpiredMs();
-            RestoreParams how = RestoreParams.restoreParams().replace();
+            RestoreParams params = RestoreParams.restoreParams().replace();
             sent.add(target.restore(
                     pair.getKey(),
                     expires == null ? 0 : expires,
                     pair.getValue(),
-                    expires == null ? how : how.absTtl()));
+                    expires == null ? params : params.absTtl()));
             if (sent.size() == TOGETHER) {
                 sync();
             }

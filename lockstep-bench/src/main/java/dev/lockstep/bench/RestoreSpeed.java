@@ -20,12 +20,12 @@ import redis.clients.jedis.args.FlushMode;
 /** Measures how long a backup takes to come back: by Lockstep into a running server, and by a server that starts from its files. */
 public final class RestoreSpeed {
 
-    private static final List<Options.Known> OPTIONS = List.of(
-            new Options.Known("--rounds", "counted restores per way", 5, 1),
-            new Options.Known("--warmups", "rounds before, not counted", 0, 0),
-            new Options.Known("--keys", "in the snapshot", 2_000_000, 4),
-            new Options.Known("--writes", "after the snapshot", 0, 0),
-            new Options.Known("--heap", "of the process that restores, in MB", 256, 32));
+    private static final List<Options.Spec> OPTIONS = List.of(
+            new Options.Spec("--rounds", "counted restores per way", 5, 1),
+            new Options.Spec("--warmups", "rounds before, not counted", 0, 0),
+            new Options.Spec("--keys", "in the snapshot", 2_000_000, 4),
+            new Options.Spec("--writes", "after the snapshot", 0, 0),
+            new Options.Spec("--heap", "of the process that restores, in MB", 256, 32));
 
     private static final List<ResultTable.Column> FIGURES = List.of(
             new ResultTable.Column("seconds", 2, true),
@@ -90,7 +90,7 @@ public final class RestoreSpeed {
 
     private void backUp(int writes) throws IOException, InterruptedException {
         try (LocalDeployment source = new Servers(0, 0).start();
-                Jedis jedis = Servers.patientClient(source.primary());
+                Jedis jedis = Servers.jedis(source.primary());
                 MixedWrites mixed = new MixedWrites(source.primary().port(), 20_000)) {
             CopyData.TOGETHER.fill(jedis, keys);
             try (BackupProcess backup = BackupProcess.backUp(source.primary().port(), folder, heap)) {
@@ -105,21 +105,21 @@ public final class RestoreSpeed {
     }
 
     private void handFilesTo(LocalServer server) throws IOException, InterruptedException {
-        Path own = server.directory();
+        Path directory = server.directory();
         server.kill();
-        LockstepCopier.remove(own.resolve("appendonlydir"));
+        LockstepCopier.remove(directory.resolve("appendonlydir"));
         Path shard = Restore.latest(folder)
-                .into(own.resolve("restored"), LoadListener.NONE)
+                .into(directory.resolve("restored"), LoadListener.NONE)
                 .get(0)
                 .path();
-        Files.move(shard.resolve("appendonlydir"), own.resolve("appendonlydir"));
+        Files.move(shard.resolve("appendonlydir"), directory.resolve("appendonlydir"));
     }
 
     private double[] restore(LocalServer target) {
         double before = Servers.cpuSeconds(target.pid());
-        try (Jedis jedis = Servers.patientClient(target);
+        try (Jedis jedis = Servers.jedis(target);
                 BackupProcess restore = BackupProcess.restore(folder, target.port(), heap)) {
-            CopyMethod.Cost cost = restore.end().taken(0);
+            CopyMethod.Cost cost = restore.end().cost(0);
             double cpu = Servers.cpuSeconds(target.pid()) - before;
             requireAll(jedis);
             jedis.flushAll(FlushMode.SYNC);
@@ -132,7 +132,7 @@ public final class RestoreSpeed {
     private double[] start(LocalServer server) throws InterruptedException {
         long began = System.nanoTime();
         server.restart();
-        try (Jedis jedis = Servers.patientClient(server)) {
+        try (Jedis jedis = Servers.jedis(server)) {
             while (jedis.info("persistence").contains("\nloading:1")) {
                 Thread.sleep(10);
             }

@@ -21,10 +21,10 @@ import java.util.Map;
  */
 public final class ServerLoad {
 
-    private static final List<Options.Known> OPTIONS = List.of(
-            new Options.Known("--clients", "how many clients to compare with one and with none", 100, 2),
-            new Options.Known("--millis", "how long to count, in milliseconds", 5_000, 1),
-            new Options.Known("--shards", "shards of a cluster; 0 for a Sentinel group", 0, 0));
+    private static final List<Options.Spec> OPTIONS = List.of(
+            new Options.Spec("--clients", "how many clients to compare with one and with none", 100, 2),
+            new Options.Spec("--millis", "how long to count, in milliseconds", 5_000, 1),
+            new Options.Spec("--shards", "shards of a cluster; 0 for a Sentinel group", 0, 0));
 
     /** No failover begins within this time, so the clients search for a primary during the whole count. */
     private static final Duration DOWN_AFTER = Duration.ofMinutes(2);
@@ -107,7 +107,7 @@ public final class ServerLoad {
         } else {
             servers.put("A sentinel", redis.sentinels().get(0));
         }
-        Deployment deployment = Servers.patient(redis).build();
+        Deployment deployment = Servers.deployment(redis).build();
         List<Lockstep> connected = new ArrayList<>();
         try {
             for (int i = 0; i < clients; i++) {

@@ -32,22 +32,22 @@ record Servers(int shards, int replicas) {
         return plan.config("appendonly", "no").start();
     }
 
-    /** A JVM that has just started on a busy machine may need seconds for its first connection. */
-    static Deployment.Builder patient(LocalDeployment servers) {
+    /** Has a long connect timeout, because a new JVM on a busy machine may need seconds for its first connection. */
+    static Deployment.Builder deployment(LocalDeployment servers) {
         return Deployment.parse(servers.uri()).toBuilder().connectTimeout(Duration.ofSeconds(10));
     }
 
     /** The CPU time of a process in seconds; 0 if no process has this id. */
     static double cpuSeconds(long process) {
         return ProcessHandle.of(process)
-                        .flatMap(its -> its.info().totalCpuDuration())
+                        .flatMap(handle -> handle.info().totalCpuDuration())
                         .orElse(Duration.ZERO)
                         .toMillis()
                 / 1e3;
     }
 
     /** Has a long timeout, because commands on all keys are slow on a busy machine. */
-    static Jedis patientClient(LocalServer server) {
+    static Jedis jedis(LocalServer server) {
         return new Jedis(server.host(), server.port(), 60_000);
     }
 

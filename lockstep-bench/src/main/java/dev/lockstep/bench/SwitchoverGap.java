@@ -57,7 +57,7 @@ public final class SwitchoverGap {
                 : LocalRedis.sentinel().replicas(2).quickDemotion(true);
         try (LocalDeployment redis = plan.password("bench").start();
                 Lockstep cache = Lockstep.builder(
-                                Servers.patient(redis).timeout(TIMEOUT).build())
+                                Servers.deployment(redis).timeout(TIMEOUT).build())
                         .connect()) {
             new SwitchoverGap(redis, cache, cluster).run(switchovers);
         }

@@ -22,12 +22,12 @@ import org.HdrHistogram.Histogram;
  */
 public final class SyncLag {
 
-    private static final List<Options.Known> OPTIONS = List.of(
-            new Options.Known("--rounds", "counted rounds per rate", 5, 1),
-            new Options.Known("--millis", "how long a round takes, in milliseconds", 10_000, 1),
-            new Options.Known("--warmups", "rounds before, at the first rate, not counted", 1, 0),
-            new Options.Known("--rate", "writes per second; 0 for 10,000 to 100,000", 0, 0),
-            new Options.Known("--heap", "of the process that copies, in MB", 256, 32));
+    private static final List<Options.Spec> OPTIONS = List.of(
+            new Options.Spec("--rounds", "counted rounds per rate", 5, 1),
+            new Options.Spec("--millis", "how long a round takes, in milliseconds", 10_000, 1),
+            new Options.Spec("--warmups", "rounds before, at the first rate, not counted", 1, 0),
+            new Options.Spec("--rate", "writes per second; 0 for 10,000 to 100,000", 0, 0),
+            new Options.Spec("--heap", "of the process that copies, in MB", 256, 32));
 
     private static final List<ResultTable.Column> FIGURES = List.of(
             new ResultTable.Column("writes/s applied", 0, false),
@@ -84,9 +84,9 @@ public final class SyncLag {
                             Integer.toString(target.primary().port())),
                     ProcessBuilder.Redirect.INHERIT);
             SyncLag lag = new SyncLag(source);
-            try (BufferedReader said =
+            try (BufferedReader output =
                     new BufferedReader(new InputStreamReader(copier.getInputStream(), StandardCharsets.UTF_8))) {
-                if (!LockstepFollower.LIVE.equals(said.readLine())) {
+                if (!LockstepFollower.LIVE.equals(output.readLine())) {
                     throw new IllegalStateException("Lockstep is not in step");
                 }
                 lag.follow("Lockstep", target.primary(), copier.pid());
@@ -102,7 +102,7 @@ public final class SyncLag {
                 copier.getOutputStream().close();
                 out.printf(
                         "%nThe copying process used at most %d MB of memory.%n",
-                        ProcessUsage.parse(String.valueOf(said.readLine())).peakKilobytes() / 1024);
+                        ProcessUsage.parse(String.valueOf(output.readLine())).peakKilobytes() / 1024);
             } finally {
                 lag.writes.close();
                 for (Follower follower : lag.followers) {

@@ -16,12 +16,12 @@ import java.util.stream.Stream;
  */
 public final class Throughput {
 
-    private static final List<Options.Known> OPTIONS = Stream.concat(
+    private static final List<Options.Spec> OPTIONS = Stream.concat(
                     Options.rounds(9, 1_000, 3).stream(),
                     Stream.of(
-                            new Options.Known("--shape", "only this load, from 1 on; 0 for all", 0, 0),
-                            new Options.Known("--shards", "shards of a cluster; 0 for none", 0, 0),
-                            new Options.Known(
+                            new Options.Spec("--shape", "only this load, from 1 on; 0 for all", 0, 0),
+                            new Options.Spec("--shards", "shards of a cluster; 0 for none", 0, 0),
+                            new Options.Spec(
                                     "--replicas", "of each primary; 0 without shards: one server, no Sentinel", 2, 0)))
             .toList();
 
@@ -44,7 +44,7 @@ public final class Throughput {
         Servers servers = new Servers(options.number("--shards"), options.number("--replicas"));
         try (LocalDeployment deployment = servers.start();
                 Lockstep cache =
-                        Lockstep.builder(Servers.patient(deployment).build()).connect();
+                        Lockstep.builder(Servers.deployment(deployment).build()).connect();
                 OtherClients peers = servers.peers(deployment)) {
             Evidence evidence = new Evidence(
                     "throughput-" + servers.kind(),
@@ -52,7 +52,7 @@ public final class Throughput {
                             + servers,
                     options,
                     out);
-            List<Contender> contenders = peers.beside(cache);
+            List<Contender> contenders = peers.withLockstep(cache);
             Keys keys = new Keys();
             keys.fill(contenders.get(0).calls().apply(1));
             Load load = new Load(keys);

@@ -28,9 +28,9 @@ final class Turns {
         for (int round = -warmups; round < rounds; round++) {
             for (int i = 0; i < contenders.size(); i++) {
                 C contender = contenders.get(Math.floorMod(round + i, contenders.size()));
-                double[] played = play.play(contender);
+                double[] figures = play.play(contender);
                 if (round >= 0) {
-                    done.computeIfAbsent(contender, c -> new ArrayList<>()).add(played);
+                    done.computeIfAbsent(contender, c -> new ArrayList<>()).add(figures);
                 }
             }
         }

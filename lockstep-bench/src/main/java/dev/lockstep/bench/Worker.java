@@ -78,9 +78,9 @@ final class Worker implements Runnable {
         var random = ThreadLocalRandom.current();
         long count = 0;
         while (running.getAsBoolean()) {
-            String[] asked = keys.some(shape.keys(), random);
-            List<@Nullable String> replies = calls.mget(asked);
-            if (replies.size() != asked.length || !replies.stream().allMatch(keys.value()::equals)) {
+            String[] names = keys.some(shape.keys(), random);
+            List<@Nullable String> replies = calls.mget(names);
+            if (replies.size() != names.length || !replies.stream().allMatch(keys.value()::equals)) {
                 throw wrong("MGET", replies.toString());
             }
             count++;

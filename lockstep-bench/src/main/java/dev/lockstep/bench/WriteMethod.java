@@ -28,13 +28,13 @@ record WriteMethod(String name, int threads, Write write, Runnable end) {
         CompletionStage<?> of(int writer, String key, String value);
     }
 
-    private static int few(int writers) {
+    private static int threadsFor(int writers) {
         return Math.min(FEW, writers);
     }
 
     static WriteMethod lockstep(String name, View<String, String> view, int writers) {
         var commands = view.async();
-        return new WriteMethod(name, few(writers), (writer, key, value) -> commands.set(key, value), () -> {});
+        return new WriteMethod(name, threadsFor(writers), (writer, key, value) -> commands.set(key, value), () -> {});
     }
 
     static WriteMethod blockingLockstep(String name, View<String, String> view, int writers) {
@@ -74,7 +74,7 @@ record WriteMethod(String name, int threads, Write write, Runnable end) {
         }
         return new WriteMethod(
                 "Lettuce, async, a connection per writer, SET and WAIT in one pipeline",
-                few(writers),
+                threadsFor(writers),
                 (writer, key, value) -> setAndWait(connections.get(writer), replicas, key, value),
                 client::shutdown);
     }
@@ -84,7 +84,7 @@ record WriteMethod(String name, int threads, Write write, Runnable end) {
         StatefulRedisConnection<String, String> connection = client.connect();
         return new WriteMethod(
                 "Lettuce, async, one shared connection, SET and WAIT per write",
-                few(writers),
+                threadsFor(writers),
                 (writer, key, value) -> setAndWait(connection, replicas, key, value),
                 client::shutdown);
     }

@@ -49,7 +49,8 @@ import picocli.CommandLine.Option;
             "  ${ROOT-COMMAND-NAME} backup --from redis-cluster://10.0.0.1:7000 --dir /var/backups/redis"
         })
 public final class BackupCommand implements Callable<Integer> {
-    private static final String NOT_IN_IT = "A backup has keys and functions, but no ACL users and no settings.";
+    private static final String WHAT_A_BACKUP_LACKS =
+            "A backup has keys and functions, but no ACL users and no settings.";
     private static final List<String> NOT_FOR_A_MOMENT =
             List.of("--every", "--keep", "--moment-every", "--pack", "--after", "--upload-lag", "--once");
 
@@ -147,7 +148,7 @@ public final class BackupCommand implements Callable<Integer> {
     @Mixin
     private final CommonOptions common = CommonOptions.withJson(13, "Print one JSON object at the end.");
 
-    /** The last words of a backup. docs/json.md explains the fields. */
+    /** What the command prints when it ends. docs/json.md explains the fields. */
     record Facts(
             int schemaVersion,
             String deployment,
@@ -160,7 +161,7 @@ public final class BackupCommand implements Callable<Integer> {
         Output output = common.output(log);
         if (release != null) {
             Backup.release(folder, release);
-            output.tell(Level.INFO, "The moment '" + release + "' now expires as any other");
+            output.event(Level.INFO, "The moment '" + release + "' now expires as any other");
             printState(output);
             return ExitCode.OK.code();
         }
@@ -192,12 +193,12 @@ public final class BackupCommand implements Callable<Integer> {
                 .listener(new BackupListener() {
                     @Override
                     public void event(String text) {
-                        output.tell(Level.INFO, text);
+                        output.event(Level.INFO, text);
                     }
 
                     @Override
                     public void warning(String text) {
-                        output.tell(Level.WARN, text);
+                        output.event(Level.WARN, text);
                     }
                 });
         if (after != null && !(Files.isRegularFile(after) && Files.isExecutable(after))) {
@@ -218,7 +219,7 @@ public final class BackupCommand implements Callable<Integer> {
         if (!number.matches("[\\d.]+") || keep.toHours() >= 1) {
             return backup.keep(keep);
         }
-        output.tell(
+        output.event(
                 Level.WARN,
                 "--keep " + number + " has no unit, and would keep only " + number + " seconds. So this backup deletes"
                         + " nothing. Write " + number + "d for days, or " + number + "s if you mean it");
@@ -232,7 +233,7 @@ public final class BackupCommand implements Callable<Integer> {
             } catch (IllegalArgumentException e) {
                 throw common.misuse(e);
             }
-            output.tell(Level.INFO, "The backup has the exact moment '" + moment + "'");
+            output.event(Level.INFO, "The backup has the exact moment '" + moment + "'");
         } else if (once) {
             backup.once();
         } else {
@@ -245,7 +246,7 @@ public final class BackupCommand implements Callable<Integer> {
         try {
             state = BackupState.of(folder);
         } catch (SyncException e) {
-            return; // it was stopped before it had made the folder
+            return; // the backup was stopped before it had created the folder
         }
         Facts facts = new Facts(
                 1,
@@ -261,6 +262,6 @@ public final class BackupCommand implements Callable<Integer> {
                 + (facts.latest == null
                         ? "no sound moment."
                         : "moments from " + facts.oldest + " to " + facts.latest + "."));
-        output.line(NOT_IN_IT);
+        output.line(WHAT_A_BACKUP_LACKS);
     }
 }

@@ -46,20 +46,24 @@ record BackupList(
                         .map(one -> new Period(
                                 one.from().toString(),
                                 one.to().toString(),
-                                known(one.firstKeys()),
-                                known(one.lastKeys()),
+                                nullIfUnknown(one.firstKeys()),
+                                nullIfUnknown(one.lastKeys()),
                                 one.bytes()))
                         .toList(),
                 state.gaps().stream().map(FolderFacts.Gap::of).toList(),
                 state.moments().stream().map(FolderFacts.Moment::of).toList(),
                 listing.incidents().stream()
                         .map(one -> new Incident(
-                                one.time().toString(), one.what(), one.moment(), known(one.keys()), one.pinned()))
+                                one.time().toString(),
+                                one.what(),
+                                one.moment(),
+                                nullIfUnknown(one.keys()),
+                                one.pinned()))
                         .toList(),
                 state.damage());
     }
 
-    private static @Nullable Long known(long keys) {
+    private static @Nullable Long nullIfUnknown(long keys) {
         return keys < 0 ? null : keys;
     }
 

@@ -4,6 +4,7 @@ import dev.lockstep.cli.shared.Output;
 import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.verify.VerifyResult;
 import java.time.Duration;
+import java.util.Locale;
 
 /**
  * The result of a cut-over, as text and as JSON.
@@ -22,14 +23,14 @@ record CutOverFacts(
         long heldMillis,
         VerifyFacts verification) {
 
-    static CutOverFacts of(DeploymentPair pair, KeyChoice keys, CutOver end, VerifyResult result) {
+    static CutOverFacts of(DeploymentPair pair, KeyChoice keys, CutOver outcome, VerifyResult result) {
         return new CutOverFacts(
                 1,
                 pair.from().toString(),
                 pair.to().toString(),
-                end.done(),
-                end.paused().toMillis(),
-                end.held().toMillis(),
+                outcome.done(),
+                outcome.paused().toMillis(),
+                outcome.held().toMillis(),
                 VerifyFacts.of(pair, keys, result));
     }
 
@@ -51,6 +52,6 @@ record CutOverFacts(
     }
 
     private static String time(long millis) {
-        return Duration.ofMillis(millis).toString().substring(2).toLowerCase(java.util.Locale.ROOT);
+        return Duration.ofMillis(millis).toString().substring(2).toLowerCase(Locale.ROOT);
     }
 }

@@ -32,7 +32,7 @@ final class DeploymentPair {
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private Deployment to;
 
-    /** Makes both optional, for a command that has another form too. That command checks them by itself. */
+    /** Makes {@code --from} and {@code --to} optional, for a command that does not always need them and checks them itself. */
     static final class NotRequired implements IModelTransformer {
         @Override
         public CommandSpec transform(CommandSpec command) {

@@ -44,7 +44,7 @@ record FolderFacts(
     /** The answer to {@code --max-age}. */
     record Age(boolean ok, @Nullable String restores, String why) {
 
-        static Age of(Optional<Instant> restores, Duration most, Instant now) {
+        static Age of(Optional<Instant> restores, Duration maxAge, Instant now) {
             if (restores.isEmpty()) {
                 return new Age(false, null, "the latest moment cannot be restored");
             }
@@ -52,12 +52,12 @@ record FolderFacts(
             if (BackupReport.isInFuture(time, now)) {
                 return new Age(false, time.toString(), "the latest moment is in the future, so its age is not known");
             }
-            boolean ok = !time.plus(most).isBefore(now);
+            boolean ok = !time.plus(maxAge).isBefore(now);
             return new Age(
                     ok,
                     time.toString(),
                     "the latest moment can be restored, " + (ok ? "and is not" : "but is") + " older than "
-                            + Durations.text(most));
+                            + Durations.text(maxAge));
         }
     }
 

@@ -19,7 +19,7 @@ final class LoadProgress implements LoadListener {
     }
 
     @Override
-    public void progress(Phase phase, long bytes, long of) {
+    public void progress(Phase phase, long bytes, long total) {
         if (bytes > 0 && System.nanoTime() - shownAt >= interval) {
             shownAt = System.nanoTime();
             String done = switch (phase) {
@@ -27,12 +27,12 @@ final class LoadProgress implements LoadListener {
                 case CHECK -> "Checked ";
                 case LOAD -> "Loaded ";
             };
-            output.tell(Level.INFO, done + Sizes.text(bytes) + (of == 0 ? "" : " of " + Sizes.text(of)));
+            output.event(Level.INFO, done + Sizes.text(bytes) + (total == 0 ? "" : " of " + Sizes.text(total)));
         }
     }
 
     @Override
     public void warning(String text) {
-        output.tell(Level.WARN, text);
+        output.event(Level.WARN, text);
     }
 }

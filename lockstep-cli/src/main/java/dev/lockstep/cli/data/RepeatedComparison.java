@@ -21,15 +21,16 @@ import org.slf4j.LoggerFactory;
 
 /** Compares the source and the target of a live copy again and again, on a thread of its own. Thread-safe. */
 final class RepeatedComparison implements MeterBinder, AutoCloseable {
-    /* A key differs once it has stayed different for a fifth of the patience, 4 s. A copy is live up to a lag of 1 s. So a comparison
-     * that is given up 2 s after that has not taken lag for a difference. Giving up also takes load off a target that cannot keep up. */
+    /* Verify reports a key once it has differed for a fifth of the patience, which is 4 s. A live copy lags by 1 s at most, and this
+     * class cancels a comparison 2 s after the copy has stopped being live. So lag is never reported as a difference. Cancelling also
+     * takes load off a target that cannot keep up. */
 
     private static final Logger LOG = LoggerFactory.getLogger(RepeatedComparison.class);
     private static final Duration PATIENCE = Duration.ofSeconds(20);
     private static final Duration LONGEST_BEHIND = Duration.ofSeconds(2);
     private static final Duration RETRY = Duration.ofMinutes(5);
-    private static final Duration LONGEST_END = Duration.ofSeconds(10);
-    private static final long LOOK_MILLIS = 250;
+    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(10);
+    private static final long POLL_MILLIS = 250;
 
     private final Verify verify;
     private final Duration every;
@@ -38,8 +39,8 @@ final class RepeatedComparison implements MeterBinder, AutoCloseable {
     private volatile boolean closed;
     private volatile @Nullable Comparison last;
 
-    /** The last one that did not fail. The meters show it, so that their age grows while comparisons fail. */
-    private volatile @Nullable Comparison judged;
+    /** The last comparison that did not fail. The meters show it, so that their age grows while comparisons fail. */
+    private volatile @Nullable Comparison lastWithVerdict;
 
     /** @param verify selects the same keys as the copy */
     RepeatedComparison(Verify verify, Duration every, Supplier<SyncProgress> progress) {
@@ -65,7 +66,7 @@ final class RepeatedComparison implements MeterBinder, AutoCloseable {
                     boolean hasVerdict = compare();
                     Thread.sleep(hasVerdict ? every.toMillis() : Math.min(every.toMillis(), RETRY.toMillis()));
                 } else {
-                    Thread.sleep(LOOK_MILLIS);
+                    Thread.sleep(POLL_MILLIS);
                 }
             }
         } catch (InterruptedException e) {
@@ -77,8 +78,8 @@ final class RepeatedComparison implements MeterBinder, AutoCloseable {
         SyncProgress now = progress.get();
         return !now.lanes().isEmpty()
                 && now.lanes().stream()
-                        .allMatch(lane -> lane.phase() == SyncProgress.Phase.LIVE
-                                && lane.trouble().isEmpty());
+                        .allMatch(shard -> shard.phase() == SyncProgress.Phase.LIVE
+                                && shard.trouble().isEmpty());
     }
 
     /** Returns whether there is a verdict. */
@@ -108,7 +109,7 @@ final class RepeatedComparison implements MeterBinder, AutoCloseable {
         String verdict = result.verdict().name().toLowerCase(Locale.ROOT);
         long different = result.differing() + result.functions().size();
         Comparison comparison = new Comparison(Instant.now(), verdict, result.keys(), different, example);
-        judged = comparison;
+        lastWithVerdict = comparison;
         last = comparison;
         String text = String.format(
                 Locale.ROOT,
@@ -127,7 +128,7 @@ final class RepeatedComparison implements MeterBinder, AutoCloseable {
     /** Binds no meter before the first verdict, because a 0 would say that nothing differs. */
     @Override
     public void bindTo(MeterRegistry registry) {
-        Comparison shown = judged;
+        Comparison shown = lastWithVerdict;
         if (shown != null) {
             Gauge.builder("lockstep.verify.different", shown::different)
                     .description("Keys that differed in the copy's last comparison")
@@ -146,7 +147,7 @@ final class RepeatedComparison implements MeterBinder, AutoCloseable {
         closed = true;
         thread.interrupt();
         try {
-            thread.join(LONGEST_END.toMillis());
+            thread.join(CLOSE_TIMEOUT.toMillis());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

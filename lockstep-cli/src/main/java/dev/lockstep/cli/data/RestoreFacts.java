@@ -24,11 +24,11 @@ record RestoreFacts(
         List<Folder> folders,
         List<String> leftOut) {
 
-    /** Beside the default port, which a living server may have. */
+    /** One above the default port, on which a running server may listen. */
     private static final int FIRST_PORT = 6380;
 
-    /** A snapshot's magic, and the notes that name its server's release. */
-    private static final int HEAD = 64;
+    /** Enough bytes for a snapshot's magic string and the AUX field with its server's version. */
+    private static final int HEADER_BYTES = 64;
 
     record Folder(String path, String slots) {}
 
@@ -72,12 +72,12 @@ record RestoreFacts(
         }
     }
 
-    /** The program that has written the snapshot of a folder. Valkey before 9 has the magic of Redis, but a note of its own. */
+    /** The program that has written the snapshot of a folder. Valkey before 9 has the magic of Redis, but its own AUX field. */
     private static String server(Path folder) {
         try (DirectoryStream<Path> snapshots = Files.newDirectoryStream(folder.resolve("appendonlydir"), "*.rdb")) {
             for (Path snapshot : snapshots) {
                 try (InputStream in = Files.newInputStream(snapshot)) {
-                    String head = new String(in.readNBytes(HEAD), StandardCharsets.ISO_8859_1);
+                    String head = new String(in.readNBytes(HEADER_BYTES), StandardCharsets.ISO_8859_1);
                     if (head.startsWith("VALKEY") || head.contains("valkey-ver")) {
                         return "valkey-server";
                     }

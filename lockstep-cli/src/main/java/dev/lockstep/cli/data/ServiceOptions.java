@@ -9,9 +9,9 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** The options for a {@code sync} that runs while nobody looks at its terminal. */
+/** The options for a {@code sync} that runs unattended, as a service. */
 final class ServiceOptions {
-    private static final long GENTLE_RATE = 5_000;
+    private static final long DEFAULT_VERIFY_RATE = 5_000;
 
     @Option(
             names = "--interval",
@@ -66,7 +66,7 @@ final class ServiceOptions {
     /**
      * Empty without {@code --listen}.
      *
-     * @throws IllegalArgumentException if the address or the token is unfit
+     * @throws IllegalArgumentException if the address or the token is invalid
      */
     Optional<Access> access() {
         return Optional.ofNullable(listen).map(token::access);
@@ -80,7 +80,7 @@ final class ServiceOptions {
     /** @throws IllegalArgumentException if it is out of range, or would have no effect */
     long verifyRate() {
         if (verifyRate == null) {
-            return GENTLE_RATE;
+            return DEFAULT_VERIFY_RATE;
         }
         if (verifyEvery == null) {
             throw new IllegalArgumentException("--verify-rate has no effect without --verify-every; add that");

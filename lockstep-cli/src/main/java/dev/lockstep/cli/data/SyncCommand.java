@@ -222,7 +222,7 @@ public final class SyncCommand implements Callable<Integer> {
     private Duration hold = Duration.ofMinutes(1);
 
     @Mixin
-    private final ServiceOptions unattended = new ServiceOptions();
+    private final ServiceOptions serviceOptions = new ServiceOptions();
 
     @Mixin
     @SuppressWarnings("UnusedVariable") // picocli acts on it by itself
@@ -234,7 +234,7 @@ public final class SyncCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        Output output = common.output(unattended.logs());
+        Output output = common.output(serviceOptions.logs());
         if (!pair.files().isEmpty()) {
             return load(output);
         }
@@ -245,12 +245,12 @@ public final class SyncCommand implements Callable<Integer> {
         }
         SyncSettings settings =
                 common.checked(() -> settings(Sync.from(pair.from()).to(pair.to())));
-        Optional<Access> access = common.checked(unattended::access);
-        Verify verify = common.checked(() -> comparison().rate(unattended.verifyRate()));
+        Optional<Access> access = common.checked(serviceOptions::access);
+        Verify verify = common.checked(() -> comparison().rate(serviceOptions.verifyRate()));
         if (dryRun) {
             return StopSignal.stops(ExitCode.INTERRUPTED, () -> preflight(settings, output));
         }
-        SyncLog log = new SyncLog(output, unattended.logs());
+        SyncLog log = new SyncLog(output, serviceOptions.logs());
         return StopSignal.stops(
                 untilCaughtUp || cutOver ? ExitCode.INTERRUPTED : ExitCode.OK,
                 () -> run(settings, access, verify, log, output),
@@ -264,7 +264,7 @@ public final class SyncCommand implements Callable<Integer> {
                 .with(this::settings)
                 .salvage(salvage)
                 .allowEviction(allowEviction));
-        LoadProgress progress = new LoadProgress(output, unattended.interval());
+        LoadProgress progress = new LoadProgress(output, serviceOptions.interval());
         return StopSignal.stops(ExitCode.INTERRUPTED, () -> {
             LoadFacts facts = LoadFacts.run(load.listener(progress), pair.to(), dryRun);
             output.result(facts, facts::print);
@@ -272,8 +272,8 @@ public final class SyncCommand implements Callable<Integer> {
         });
     }
 
-    private SyncSettings settings(SyncSettings plain) {
-        SyncSettings settings = keys.applyTo(plain)
+    private SyncSettings settings(SyncSettings base) {
+        SyncSettings settings = keys.applyTo(base)
                 .keysPerSecond(rate.keys())
                 .bytesPerSecond(rate.bytes())
                 .ignoreSourceMemory(ignoreSourceMemory)
@@ -298,20 +298,20 @@ public final class SyncCommand implements Callable<Integer> {
 
     private ExitCode run(SyncSettings settings, Optional<Access> access, Verify verify, SyncLog log, Output output)
             throws InterruptedException {
-        SyncPace pace = new SyncPace(pair.from().toString(), pair.to().toString());
-        try (SyncService service = new SyncService(pace)) {
+        SyncPace speed = new SyncPace(pair.from().toString(), pair.to().toString());
+        try (SyncService service = new SyncService(speed)) {
             // First, so that a port that is taken leaves the servers untouched.
             access.map(service::listen).ifPresent(uri -> log.note("Listening on " + uri));
             log.info("Copying from " + pair.from() + " to " + pair.to());
             try (Sync sync = settings.listener(log).start()) {
                 log.follow(sync);
                 service.follow(sync);
-                Duration every = unattended.verifyEvery();
+                Duration every = serviceOptions.verifyEvery();
                 if (every != null) {
                     service.compare(verify, every);
                 }
                 try {
-                    follow(sync, pace, log, output);
+                    follow(sync, speed, log, output);
                 } finally {
                     service.stopComparing();
                 }
@@ -321,38 +321,38 @@ public final class SyncCommand implements Callable<Integer> {
     }
 
     /** Shows the progress until the copy is stopped, or has caught up if that is the goal. */
-    private void follow(Sync sync, SyncPace pace, SyncLog log, Output output) throws InterruptedException {
-        // However seldom the progress is shown, a failure must end the command at once.
-        Duration step = Collections.min(List.of(unattended.interval(), SECOND));
-        try (Screen screen = Screen.on(output, !output.isJson() && !unattended.logs() && Output.isTerminal(1))) {
-            AtomicReference<Duration> due = new AtomicReference<>(Duration.ZERO);
-            Consumer<SyncProgress> look = now -> {
-                SyncFacts facts = pace.facts(now);
+    private void follow(Sync sync, SyncPace speed, SyncLog log, Output output) throws InterruptedException {
+        // Check at least once a second, so that a failure ends the command even if --interval is long.
+        Duration step = Collections.min(List.of(serviceOptions.interval(), SECOND));
+        try (Screen screen = Screen.on(output, !output.isJson() && !serviceOptions.logs() && Output.isTerminal(1))) {
+            AtomicReference<Duration> nextShown = new AtomicReference<>(Duration.ZERO);
+            Consumer<SyncProgress> onProgress = now -> {
+                SyncFacts facts = speed.facts(now);
                 log.problems(now);
-                if (now.elapsed().compareTo(due.get()) >= 0) {
-                    due.set(now.elapsed().plus(unattended.interval()));
+                if (now.elapsed().compareTo(nextShown.get()) >= 0) {
+                    nextShown.set(now.elapsed().plus(serviceOptions.interval()));
                     show(facts, log, output, screen);
                 }
             };
             if (untilCaughtUp || cutOver) {
                 do {
-                    look.accept(sync.progress());
-                    log.throwIfInTheWay();
+                    onProgress.accept(sync.progress());
+                    log.throwIfSourceIsEmpty();
                 } while (!sync.awaitInStep(step));
-                show(pace.facts(sync.progress()), log, output, screen);
+                show(speed.facts(sync.progress()), log, output, screen);
             } else {
-                sync.await(step, look);
+                sync.await(step, onProgress);
             }
         }
     }
 
     private ExitCode cutOver(Sync sync, Output output) throws InterruptedException {
-        AtomicReference<@Nullable VerifyResult> seen = new AtomicReference<>();
-        Proof live = comparison().liveProof(seen::set);
-        CutOver end;
+        AtomicReference<@Nullable VerifyResult> verifyResult = new AtomicReference<>();
+        Proof live = comparison().liveProof(verifyResult::set);
+        CutOver result;
         try {
-            // As a plain proof it compares everything at once.
-            end = sync.cutOver(
+            // Wrapped in a lambda, the proof is no longer live: it compares every key during the pause.
+            result = sync.cutOver(
                     hold, comparePaused ? () -> live.holds() : live, output.isJson() ? text -> {} : output::line);
         } catch (TopologyException e) { // not a failure to connect: the copy was already running
             throw new SyncException(
@@ -360,9 +360,9 @@ public final class SyncCommand implements Callable<Integer> {
                             + ". The source takes writes again, and the copy is unchanged; start the cut-over again",
                     e);
         }
-        CutOverFacts facts = CutOverFacts.of(pair, keys, end, Objects.requireNonNull(seen.get()));
+        CutOverFacts facts = CutOverFacts.of(pair, keys, result, Objects.requireNonNull(verifyResult.get()));
         output.result(facts, facts::print);
-        return end.done()
+        return result.done()
                 ? ExitCode.OK
                 : facts.verification().verdict().equals("DIFFERENT") ? ExitCode.FINDINGS : ExitCode.FAILURE;
     }
@@ -370,7 +370,7 @@ public final class SyncCommand implements Callable<Integer> {
     private void show(SyncFacts facts, SyncLog log, Output output, Screen screen) {
         if (output.isJson()) {
             output.json(facts);
-        } else if (unattended.logs()) {
+        } else if (serviceOptions.logs()) {
             log.info("After " + SyncText.line(facts));
         } else if (Output.isTerminal(1)) {
             screen.show(SyncText.lines(facts));

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
  * The progress of a copy, as text and as JSON.
  *
  * @param elapsedMillis since this process began
- * @param inStep whether the target follows, and holds all that the source was last seen to have written
+ * @param inStep whether the full copy is done, and the target has reached the source's last known offset
  * @param shards the shards of the source
  */
 record SyncFacts(
@@ -47,25 +47,25 @@ record SyncFacts(
             @Nullable Long lagMillis,
             @Nullable String problem) {
 
-        static ShardFacts of(SyncProgress.Lane lane, @Nullable Long keysPerSecond, @Nullable Long bytesPerSecond) {
-            boolean copying = lane.phase() == SyncProgress.Phase.FULL_COPY;
-            boolean following = isFollowing(lane.phase());
-            Long total = lane.snapshotTotal() < 0 ? null : (Long) lane.snapshotTotal();
+        static ShardFacts of(SyncProgress.Lane progress, @Nullable Long keysPerSecond, @Nullable Long bytesPerSecond) {
+            boolean copying = progress.phase() == SyncProgress.Phase.FULL_COPY;
+            boolean following = isFollowing(progress.phase());
+            Long total = progress.snapshotTotal() < 0 ? null : (Long) progress.snapshotTotal();
             return new ShardFacts(
-                    lane.shard(),
-                    lane.phase().name(),
-                    lane.snapshotBytes(),
+                    progress.shard(),
+                    progress.phase().name(),
+                    progress.snapshotBytes(),
                     total,
-                    lane.keys(),
+                    progress.keys(),
                     copying ? keysPerSecond : null,
                     bytesPerSecond,
                     copying && total != null && bytesPerSecond != null && bytesPerSecond > 0
-                            ? (Long) ((total - lane.snapshotBytes() + bytesPerSecond - 1) / bytesPerSecond)
+                            ? (Long) ((total - progress.snapshotBytes() + bytesPerSecond - 1) / bytesPerSecond)
                             : null,
-                    lane.units(),
-                    following ? lane.lagBytes() : null,
-                    following ? lane.lagMillis() : null,
-                    lane.trouble().isEmpty() ? null : lane.trouble());
+                    progress.units(),
+                    following ? progress.lagBytes() : null,
+                    following ? progress.lagMillis() : null,
+                    progress.trouble().isEmpty() ? null : progress.trouble());
         }
     }
 }

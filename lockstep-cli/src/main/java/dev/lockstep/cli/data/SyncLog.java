@@ -14,12 +14,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Tells the events of a copy. Most go only to the log of {@code --log}, because the progress shows them otherwise. */
+/** Reports the events of a copy. Most appear only with {@code --log}, because without it the progress display shows them. */
 final class SyncLog implements SyncListener {
     private static final Logger LOG = LoggerFactory.getLogger(SyncLog.class);
 
     private final boolean logs;
-    private final Consumer<String> notes;
+    private final Consumer<String> userMessages;
 
     /** The last problem of each shard that has one. Confined to the command's thread. */
     private final Map<String, String> problems = new HashMap<>();
@@ -27,21 +27,21 @@ final class SyncLog implements SyncListener {
     /** Null until the copy has begun. Confined to the command's thread. */
     private @Nullable Sync sync;
 
-    private volatile boolean waiting;
+    private volatile boolean waitsForEmptySource;
     private volatile boolean keyByKey;
 
     SyncLog(Output output, boolean logs) {
         this.logs = logs;
-        this.notes = logs ? LOG::info : output::progress;
+        this.userMessages = logs ? LOG::info : output::progress;
     }
 
     void follow(Sync started) {
         sync = started;
     }
 
-    /** Tells the user something, with or without a log. */
+    /** Prints a message for the user, with or without {@code --log}. */
     void note(String text) {
-        notes.accept(text);
+        userMessages.accept(text);
     }
 
     void info(String text) {
@@ -66,7 +66,7 @@ final class SyncLog implements SyncListener {
 
     @Override
     public void sourceIsEmpty(String shard) {
-        waiting = true;
+        waitsForEmptySource = true;
     }
 
     @Override
@@ -76,21 +76,21 @@ final class SyncLog implements SyncListener {
 
     /** Logs the problems that have come or gone since the last call. The listener's events lack some, such as a broken stream. */
     void problems(SyncProgress now) {
-        for (SyncProgress.Lane lane : now.lanes()) {
-            String before = problems.put(lane.shard(), lane.trouble());
-            if (logs && !lane.trouble().equals(before == null ? "" : before)) {
-                if (lane.trouble().isEmpty()) {
-                    LOG.info("{}: the problem is gone", lane.shard());
+        for (SyncProgress.Lane progress : now.lanes()) {
+            String before = problems.put(progress.shard(), progress.trouble());
+            if (logs && !progress.trouble().equals(before == null ? "" : before)) {
+                if (progress.trouble().isEmpty()) {
+                    LOG.info("{}: the problem is gone", progress.shard());
                 } else {
-                    LOG.warn("{}: {}", lane.shard(), lane.trouble());
+                    LOG.warn("{}: {}", progress.shard(), progress.trouble());
                 }
             }
         }
     }
 
     /** Throws if the copy waits for an empty source, because a command that awaits the end would wait forever. */
-    void throwIfInTheWay() {
-        if (waiting) {
+    void throwIfSourceIsEmpty() {
+        if (waitsForEmptySource) {
             throw new SyncException(
                     "The source holds no key, but the target does. Nothing was removed. Are --from and --to"
                             + " exchanged? To have the target emptied, add --existing replace");
@@ -107,21 +107,21 @@ final class SyncLog implements SyncListener {
             info("Stopped. The source is copied key by key, so the next start reads all its keys once more");
             return;
         }
-        sync.progress().lanes().forEach(lane -> info(lane.shard() + ": " + continuation(lane)));
+        sync.progress().lanes().forEach(progress -> info(progress.shard() + ": " + continuation(progress)));
         info("Stopped. To continue, start the same copy with the same spool, "
                 + spool.toAbsolutePath().normalize());
     }
 
-    static String continuation(SyncProgress.Lane lane) {
-        return switch (lane.phase()) {
+    static String continuation(SyncProgress.Lane progress) {
+        return switch (progress.phase()) {
             case CONNECTING -> "was not copying; the next start continues from what the target has recorded";
             case FULL_COPY ->
                 String.format(
                         Locale.ROOT,
                         "the full copy stopped after %,d keys; the next start resumes it if the spool has the whole snapshot",
-                        lane.keys());
+                        progress.keys());
             case CATCH_UP, LIVE ->
-                "the target has all writes up to replication offset " + lane.applied()
+                "the target has all writes up to replication offset " + progress.applied()
                         + "; the next start continues there if the spool or the source's backlog has the later writes";
         };
     }

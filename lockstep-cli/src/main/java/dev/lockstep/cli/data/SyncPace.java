@@ -17,22 +17,22 @@ import org.jspecify.annotations.Nullable;
 
 /** Calculates the speed of a copy from its progress now and a few seconds ago. Thread-safe. */
 final class SyncPace {
-    private static final Duration MEMORY = Duration.ofSeconds(10);
+    private static final Duration WINDOW = Duration.ofSeconds(10);
 
-    /** Requests by HTTP add samples too, however many there are. */
+    /** The least time between two samples. Each HTTP request offers one, so their number needs a limit. */
     private static final Duration SPACING = Duration.ofMillis(100);
 
-    private static final long MILLIS = 1_000;
+    private static final long MILLIS_PER_SECOND = 1_000;
 
     private final String from;
     private final String to;
     private final Map<String, ArrayDeque<Sample>> samples = new HashMap<>();
 
     /** The progress of one shard at one moment. */
-    private record Sample(Duration at, SyncProgress.Lane lane) {
+    private record Sample(Duration at, SyncProgress.Lane progress) {
 
         boolean precedes(SyncProgress.Lane next) {
-            return lane.phase() == next.phase() && bytes(lane) <= bytes(next) && lane.keys() <= next.keys();
+            return progress.phase() == next.phase() && bytes(progress) <= bytes(next) && progress.keys() <= next.keys();
         }
     }
 
@@ -43,16 +43,18 @@ final class SyncPace {
 
     synchronized SyncFacts facts(SyncProgress now) {
         List<ShardFacts> shards = new ArrayList<>();
-        for (SyncProgress.Lane lane : now.lanes()) {
-            Sample first = first(lane, now.elapsed());
+        for (SyncProgress.Lane progress : now.lanes()) {
+            Sample oldest = addAndGetOldest(progress, now.elapsed());
             shards.add(ShardFacts.of(
-                    lane,
-                    perSecond(lane.keys() - first.lane().keys(), now.elapsed().minus(first.at())),
-                    lane.phase() == SyncProgress.Phase.CONNECTING
+                    progress,
+                    perSecond(
+                            progress.keys() - oldest.progress().keys(),
+                            now.elapsed().minus(oldest.at())),
+                    progress.phase() == SyncProgress.Phase.CONNECTING
                             ? null
                             : perSecond(
-                                    bytes(lane) - bytes(first.lane()),
-                                    now.elapsed().minus(first.at()))));
+                                    bytes(progress) - bytes(oldest.progress()),
+                                    now.elapsed().minus(oldest.at()))));
         }
         return new SyncFacts(1, from, to, now.elapsed().toMillis(), now.isInStep(), shards);
     }
@@ -73,7 +75,7 @@ final class SyncPace {
                 to,
                 phase.name().toLowerCase(Locale.ROOT).replace('_', '-'),
                 merged(shards, ShardFacts::keysPerSecond, Long::sum),
-                merged(now.lanes(), lane -> commandsPerSecond(lane, now.elapsed()), Long::sum),
+                merged(now.lanes(), progress -> commandsPerSecond(progress, now.elapsed()), Long::sum),
                 endIsKnown ? merged(shards, ShardFacts::secondsLeft, Math::max) : null,
                 following ? merged(shards, ShardFacts::lagBytes, Long::sum) : null,
                 following ? merged(shards, ShardFacts::lagMillis, Math::max) : null,
@@ -85,10 +87,10 @@ final class SyncPace {
                 comparison);
     }
 
-    private @Nullable Long commandsPerSecond(SyncProgress.Lane lane, Duration at) {
-        Sample first = first(lane, at);
-        return SyncFacts.isFollowing(lane.phase())
-                ? perSecond(lane.units() - first.lane().units(), at.minus(first.at()))
+    private @Nullable Long commandsPerSecond(SyncProgress.Lane progress, Duration at) {
+        Sample oldest = addAndGetOldest(progress, at);
+        return SyncFacts.isFollowing(progress.phase())
+                ? perSecond(progress.units() - oldest.progress().units(), at.minus(oldest.at()))
                 : null;
     }
 
@@ -106,28 +108,28 @@ final class SyncPace {
     }
 
     /** Stores this sample, and returns the oldest one that it can be compared with. */
-    private Sample first(SyncProgress.Lane lane, Duration at) {
-        ArrayDeque<Sample> past = samples.computeIfAbsent(lane.shard(), shard -> new ArrayDeque<>());
-        if (!past.isEmpty() && at.compareTo(past.getLast().at()) < 0) {
-            return past.element(); // another thread has overtaken this one
+    private Sample addAndGetOldest(SyncProgress.Lane progress, Duration at) {
+        ArrayDeque<Sample> recent = samples.computeIfAbsent(progress.shard(), shard -> new ArrayDeque<>());
+        if (!recent.isEmpty() && at.compareTo(recent.getLast().at()) < 0) {
+            return recent.element(); // another thread has overtaken this one
         }
-        if (!past.isEmpty() && !past.getLast().precedes(lane)) {
-            past.clear(); // another phase has begun, or the same phase has restarted
+        if (!recent.isEmpty() && !recent.getLast().precedes(progress)) {
+            recent.clear(); // another phase has begun, or the same phase has restarted
         }
-        if (past.isEmpty() || at.minus(past.getLast().at()).compareTo(SPACING) >= 0) {
-            past.add(new Sample(at, lane));
+        if (recent.isEmpty() || at.minus(recent.getLast().at()).compareTo(SPACING) >= 0) {
+            recent.add(new Sample(at, progress));
         }
-        while (at.minus(past.element().at()).compareTo(MEMORY) > 0) {
-            past.remove();
+        while (at.minus(recent.element().at()).compareTo(WINDOW) > 0) {
+            recent.remove();
         }
-        return past.element();
+        return recent.element();
     }
 
-    private static long bytes(SyncProgress.Lane lane) {
-        return lane.phase() == SyncProgress.Phase.FULL_COPY ? lane.snapshotBytes() : lane.applied();
+    private static long bytes(SyncProgress.Lane progress) {
+        return progress.phase() == SyncProgress.Phase.FULL_COPY ? progress.snapshotBytes() : progress.applied();
     }
 
     private static @Nullable Long perSecond(long count, Duration time) {
-        return time.toMillis() < 1 ? null : (Long) (count * MILLIS / time.toMillis());
+        return time.toMillis() < 1 ? null : (Long) (count * MILLIS_PER_SECOND / time.toMillis());
     }
 }

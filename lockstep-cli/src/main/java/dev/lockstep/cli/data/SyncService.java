@@ -17,13 +17,13 @@ import org.jspecify.annotations.Nullable;
 final class SyncService implements AutoCloseable {
     private static final SyncProgress NOT_BEGUN = new SyncProgress(Duration.ZERO, List.of());
 
-    private final SyncPace pace;
+    private final SyncPace speed;
     private volatile @Nullable Sync sync;
     private volatile @Nullable RepeatedComparison comparison;
     private @Nullable CopyServer server;
 
-    SyncService(SyncPace pace) {
-        this.pace = pace;
+    SyncService(SyncPace speed) {
+        this.speed = speed;
     }
 
     /** Starts the server, which says "connecting" until there is a copy to {@link #follow}. */
@@ -57,7 +57,7 @@ final class SyncService implements AutoCloseable {
 
     private CopyState state() {
         RepeatedComparison repeated = comparison;
-        return pace.state(progress(), repeated == null ? null : repeated.last());
+        return speed.state(progress(), repeated == null ? null : repeated.last());
     }
 
     private void bindMeters(MeterRegistry registry) {

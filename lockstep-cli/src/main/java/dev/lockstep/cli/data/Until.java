@@ -22,8 +22,8 @@ record Until(@Nullable Instant time, @Nullable String name, int occurrence) {
 
     private static final Pattern NUMBERED = Pattern.compile("(.*?) *#([1-9]\\d{0,5})");
 
-    Restore in(Path folder, boolean salvages) {
-        Restore.Choice choice = Restore.from(folder).salvage(salvages);
+    Restore in(Path folder, boolean salvage) {
+        Restore.Choice choice = Restore.from(folder).salvage(salvage);
         choice = occurrence == 0 ? choice : choice.occurrence(occurrence);
         if (time != null) {
             return choice.at(time);
@@ -31,7 +31,7 @@ record Until(@Nullable Instant time, @Nullable String name, int occurrence) {
         return name == null || meansLatest(name, folder) ? choice.latest() : choice.named(name);
     }
 
-    /** No moment has the present time yet, so "now" is the latest one too. A moment that has such a name wins. */
+    /** "latest" and "now" both mean the latest moment, unless the backup has a moment with that name. */
     private static boolean meansLatest(String name, Path folder) {
         return name.matches("(?i)latest|now")
                 && BackupState.of(folder).moments().stream()

@@ -151,7 +151,7 @@ public final class VerifyCommand implements Callable<Integer> {
             Verify verify = common.checked(this::plan);
             return StopSignal.stops(ExitCode.INTERRUPTED, () -> run(verify, output));
         }
-        if (files.toString().matches("(?is)(redis|valkey)[a-z-]*:/.*")) { // it may have a password
+        if (files.toString().matches("(?is)(redis|valkey)[a-z-]*:/.*")) { // not quoted, because it may have a password
             throw common.misuse("Expected a folder. Give URIs with --from and --to");
         }
         return StopSignal.stops(ExitCode.INTERRUPTED, () -> check(files, output));
@@ -166,14 +166,14 @@ public final class VerifyCommand implements Callable<Integer> {
                         .to(pair.to())
                         .with(settings -> keys.applyTo(settings).lose(lose)))
                 : null;
-        FolderCheck found = examine(files, progress);
-        FileCheck check = found.files();
+        FolderCheck folderCheck = examine(files, progress);
+        FileCheck check = folderCheck.files();
         VerifyFacts compared = null;
         if (load != null && verify != null && check.verdict().compareTo(FileCheck.Verdict.GAPS) <= 0) {
             load.listener(progress).run();
             compared = VerifyFacts.of(pair, keys, compare(verify, output));
         }
-        FolderFacts.Age age = maxAge == null ? null : FolderFacts.Age.of(found.restores(), maxAge, Instant.now());
+        FolderFacts.Age age = maxAge == null ? null : FolderFacts.Age.of(folderCheck.restores(), maxAge, Instant.now());
         FolderFacts facts = FolderFacts.of(check, compared, age);
         output.result(facts, facts::print);
         return (age == null ? check.verdict() == FileCheck.Verdict.SOUND : age.ok()) ? ExitCode.OK : ExitCode.FINDINGS;

@@ -16,7 +16,7 @@ final class VerifyProgressLine implements VerifyListener, AutoCloseable {
     private final boolean terminal = Output.isTerminal(2);
     private VerifyProgress.@Nullable Phase phase;
     private int database;
-    private Duration since = Duration.ZERO;
+    private Duration phaseStart = Duration.ZERO;
     private long lastPrintedSecond = -1;
     private boolean shown;
 
@@ -29,15 +29,15 @@ final class VerifyProgressLine implements VerifyListener, AutoCloseable {
         if (now.phase() != phase || now.database() != database) {
             phase = now.phase();
             database = now.database();
-            since = now.elapsed();
+            phaseStart = now.elapsed();
         }
         if (terminal) {
-            output.err().print(REWRITE + text(now, now.elapsed().minus(since)));
+            output.err().print(REWRITE + text(now, now.elapsed().minus(phaseStart)));
             output.err().flush();
             shown = true;
         } else if (now.elapsed().toSeconds() > lastPrintedSecond) {
             lastPrintedSecond = now.elapsed().toSeconds();
-            output.progress(text(now, now.elapsed().minus(since)));
+            output.progress(text(now, now.elapsed().minus(phaseStart)));
         }
     }
 

@@ -44,7 +44,7 @@ final class Secrets {
     /** The data nodes' password: from the option, else from the file, else from the variable that redis-cli reads. */
     @Nullable
     String password(Map<String, String> environment, Output output) {
-        String given = one("--password", password, passwordFile, output);
+        String given = fromOptionOrFile("--password", password, passwordFile, output);
         String inherited = environment.get("REDISCLI_AUTH");
         if (given != null || inherited == null || inherited.isEmpty()) {
             return given;
@@ -55,10 +55,11 @@ final class Secrets {
 
     @Nullable
     String sentinelPassword(Output output) {
-        return one("--sentinel-password", sentinelPassword, sentinelPasswordFile, output);
+        return fromOptionOrFile("--sentinel-password", sentinelPassword, sentinelPasswordFile, output);
     }
 
-    private static @Nullable String one(String option, @Nullable String value, @Nullable Path file, Output output) {
+    private static @Nullable String fromOptionOrFile(
+            String option, @Nullable String value, @Nullable Path file, Output output) {
         if (value != null && file != null) {
             throw new IllegalArgumentException(option + " and " + option + "-file are both given; give one of them");
         }

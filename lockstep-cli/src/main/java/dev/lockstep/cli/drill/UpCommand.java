@@ -43,8 +43,8 @@ import picocli.CommandLine.Parameters;
             "  REDISCLI_AUTH=mypassword ${ROOT-COMMAND-NAME} up sentinel --replicas 1"
         })
 public final class UpCommand implements Callable<Integer> {
-    private static final int MOST_LOOKS = 150;
-    private static final long BETWEEN_LOOKS_MILLIS = 100;
+    private static final int MAX_POLLS = 150;
+    private static final long POLL_MILLIS = 100;
 
     @Parameters(
             paramLabel = "standalone|sentinel|cluster",
@@ -145,7 +145,7 @@ public final class UpCommand implements Callable<Integer> {
         try {
             return plan.start();
         } catch (LocalRedisException e) {
-            if (port != null || kind.usualPortsAreFree(size())) {
+            if (port != null || kind.defaultPortsAreFree(size())) {
                 throw e;
             }
             kind.takeFreePorts(plan, size(), output); // another process took a default port after the check
@@ -157,8 +157,8 @@ public final class UpCommand implements Callable<Integer> {
     private static void awaitReplicas(LocalDeployment cluster) throws InterruptedException {
         int replicas = cluster.dataNodes().size() - cluster.primaries().size();
         for (LocalServer node : cluster.dataNodes()) {
-            for (int looks = 0; looks < MOST_LOOKS && listedReplicas(node) < replicas; looks++) {
-                Thread.sleep(BETWEEN_LOOKS_MILLIS);
+            for (int polls = 0; polls < MAX_POLLS && listedReplicas(node) < replicas; polls++) {
+                Thread.sleep(POLL_MILLIS);
             }
         }
     }

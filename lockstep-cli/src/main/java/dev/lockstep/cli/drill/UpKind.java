@@ -17,13 +17,13 @@ enum UpKind {
     SENTINEL,
     CLUSTER;
 
-    static final int USUAL_PORT = 6379;
-    static final int USUAL_SENTINEL_PORT = 26379;
+    static final int DEFAULT_PORT = 6379;
+    static final int DEFAULT_SENTINEL_PORT = 26379;
     private static final int LAST_PORT = 65_535;
-    static final int USUAL_CLUSTER_PORT = 7000;
-    private static final int USUAL_SENTINELS = 3;
-    private static final int USUAL_SHARDS = 3;
-    private static final int USUAL_REPLICAS_OF_A_SHARD = 1;
+    static final int DEFAULT_CLUSTER_PORT = 7000;
+    private static final int DEFAULT_SENTINELS = 3;
+    private static final int DEFAULT_SHARDS = 3;
+    private static final int DEFAULT_REPLICAS_OF_A_SHARD = 1;
 
     /** The numbers of servers to start; null means the default. */
     record Size(
@@ -33,7 +33,7 @@ enum UpKind {
 
     /** Plans the deployment. It uses the default ports if all of them are free. */
     LocalRedis plan(Size size, @Nullable Integer port, Output output) {
-        refuseWhatDoesNotGoWithIt(size);
+        refuseOptionsOfOtherKinds(size);
         LocalRedis plan = switch (this) {
             case STANDALONE -> LocalRedis.standalone();
             case SENTINEL -> LocalRedis.sentinel();
@@ -56,29 +56,29 @@ enum UpKind {
                         "--port must be at most " + (LAST_PORT - ports + 1) + " for " + ports + " ports; got " + port);
             }
             plan.port(port);
-        } else if (usualPortsAreFree(size)) {
-            plan.port(usualPort());
+        } else if (defaultPortsAreFree(size)) {
+            plan.port(defaultPort());
         } else {
             takeFreePorts(plan, size, output);
         }
         return plan;
     }
 
-    boolean usualPortsAreFree(Size size) {
-        int usual = usualPort();
-        return IntStream.range(usual, usual + ports(size)).allMatch(UpKind::isFree);
+    boolean defaultPortsAreFree(Size size) {
+        int first = defaultPort();
+        return IntStream.range(first, first + ports(size)).allMatch(UpKind::isFree);
     }
 
     void takeFreePorts(LocalRedis plan, Size size, Output output) {
-        int usual = usualPort();
+        int first = defaultPort();
         int ports = ports(size);
         String which =
-                ports == 1 ? "Port " + usual + " is" : "Of ports " + usual + " to " + (usual + ports - 1) + " one is";
+                ports == 1 ? "Port " + first + " is" : "Of ports " + first + " to " + (first + ports - 1) + " one is";
         output.progress(which + " in use; taking free ports instead.");
         plan.port(0);
     }
 
-    private void refuseWhatDoesNotGoWithIt(Size size) {
+    private void refuseOptionsOfOtherKinds(Size size) {
         String name = name().toLowerCase(Locale.ROOT);
         if (size.sentinels() != null && this != SENTINEL) {
             throw new IllegalArgumentException("--sentinels does not go with " + name + "; use: up sentinel");
@@ -91,11 +91,11 @@ enum UpKind {
         }
     }
 
-    private int usualPort() {
+    private int defaultPort() {
         return switch (this) {
-            case STANDALONE -> USUAL_PORT;
-            case SENTINEL -> USUAL_SENTINEL_PORT;
-            case CLUSTER -> USUAL_CLUSTER_PORT;
+            case STANDALONE -> DEFAULT_PORT;
+            case SENTINEL -> DEFAULT_SENTINEL_PORT;
+            case CLUSTER -> DEFAULT_CLUSTER_PORT;
         };
     }
 
@@ -103,14 +103,15 @@ enum UpKind {
     private int ports(Size size) {
         return switch (this) {
             case STANDALONE -> 1;
-            case SENTINEL -> orUsual(size.sentinels(), USUAL_SENTINELS);
+            case SENTINEL -> orDefault(size.sentinels(), DEFAULT_SENTINELS);
             case CLUSTER ->
-                orUsual(size.shards(), USUAL_SHARDS) * (1 + orUsual(size.replicas(), USUAL_REPLICAS_OF_A_SHARD));
+                orDefault(size.shards(), DEFAULT_SHARDS)
+                        * (1 + orDefault(size.replicas(), DEFAULT_REPLICAS_OF_A_SHARD));
         };
     }
 
-    private static int orUsual(@Nullable Integer said, int usual) {
-        return said == null ? usual : said;
+    private static int orDefault(@Nullable Integer given, int byDefault) {
+        return given == null ? byDefault : given;
     }
 
     static boolean isFree(int port) {

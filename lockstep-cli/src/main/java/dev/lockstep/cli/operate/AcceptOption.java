@@ -39,13 +39,13 @@ final class AcceptOption {
             order = 20)
     private List<String> texts = new ArrayList<>();
 
-    /** @throws IllegalArgumentException if one has another form, or an unknown code */
+    /** @throws IllegalArgumentException if a value is malformed, or has an unknown code */
     List<Acceptance> read() {
         return texts.stream().map(text -> parse(text, Instant.now())).toList();
     }
 
-    /** @param names of all that is examined */
-    AcceptedFindings sorter(List<String> names) {
+    /** @param names the names of all deployments and backups that the command examines */
+    AcceptedFindings newFilter(List<String> names) {
         List<Acceptance> all = read();
         all.forEach(each -> each.requireAmong(names));
         return new AcceptedFindings(all, Instant.now());

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /** Takes the accepted findings out of the doctor's reports, and collects them. */
 final class AcceptedFindings {
 
-    /** @param name of the deployment or the backup */
+    /** @param name the name of the deployment or the backup */
     record Entry(String name, Finding finding, @Nullable Instant until) {}
 
     private final List<Acceptance> acceptances;
@@ -31,30 +31,30 @@ final class AcceptedFindings {
         return new Report(
                 report.deployment(),
                 report.servers(),
-                others(name, report.findings()),
+                notAccepted(name, report.findings()),
                 report.notChecked(),
                 report.unkeptPromises());
     }
 
     BackupReport without(String name, BackupReport report) {
-        return report.withFindings(others(name, report.findings()));
+        return report.withFindings(notAccepted(name, report.findings()));
     }
 
-    private List<Finding> others(String name, List<Finding> findings) {
-        List<Finding> others = new ArrayList<>();
+    private List<Finding> notAccepted(String name, List<Finding> findings) {
+        List<Finding> notAccepted = new ArrayList<>();
         for (Finding finding : findings) {
             Acceptance.of(acceptances, name, finding, now)
                     .ifPresentOrElse(
-                            each -> all.add(new Entry(name, finding, each.until())), () -> others.add(finding));
+                            each -> all.add(new Entry(name, finding, each.until())), () -> notAccepted.add(finding));
         }
-        return others;
+        return notAccepted;
     }
 
     List<Entry> all() {
         return List.copyOf(all);
     }
 
-    /** One line for each; none if nothing was accepted. */
+    /** A heading and one line for each accepted finding; empty if nothing was accepted. */
     List<AttributedString> lines() {
         Stream<String> entries = all.stream()
                 .map(each -> "  "

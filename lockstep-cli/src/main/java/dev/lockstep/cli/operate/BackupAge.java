@@ -10,7 +10,7 @@ import java.time.Duration;
 import java.time.Instant;
 import picocli.CommandLine.Option;
 
-/** The option that says how old a backup may be, and the look at a folder that {@code status}, {@code doctor} and {@code watch} share. */
+/** The option {@code --backup-age}. With it {@code status}, {@code doctor} and {@code watch} examine a backup's folder. */
 final class BackupAge {
 
     @Option(
@@ -19,7 +19,7 @@ final class BackupAge {
             description = "How old the last sound moment of a --backup may be. Default: 10m.",
             converter = Durations.class,
             order = 6)
-    private Duration most = Duration.ofMinutes(10);
+    private Duration maxAge = Duration.ofMinutes(10);
 
     /** Compares no checksum of data, and asks no server. */
     BackupReport examine(Path folder) {
@@ -30,7 +30,7 @@ final class BackupAge {
                             name,
                             content(listing.state()),
                             listing.upload().map(BackupAge::upload).orElse(null),
-                            most,
+                            maxAge,
                             Instant.now()))
                     .orElseGet(() -> BackupReport.absent(name));
         } catch (SyncException e) {

@@ -124,11 +124,11 @@ record DeploymentStatus(
             String text) {
 
         boolean isError() {
-            return severity.equals(word(Severity.ERROR));
+            return severity.equals(lowerCase(Severity.ERROR));
         }
     }
 
-    /** @param deployment as it has turned out: the address of a single server may lead to a cluster */
+    /** @param deployment what the watcher has found, which may differ from the URI: a redis:// address may lead to a cluster */
     static DeploymentStatus of(String uri, Deployment deployment, Snapshot snapshot, @Nullable BackupReport backup) {
         List<Finding> findings = findings(snapshot, backup);
         Topology topology = snapshot.topology();
@@ -145,14 +145,14 @@ record DeploymentStatus(
                         .map(shard -> shard(deployment, shard))
                         .toList(),
                 snapshot.sentinels().stream().map(DeploymentStatus::sentinel).toList(),
-                findings.isEmpty() ? "ok" : word(findings.get(0).severity()),
+                findings.isEmpty() ? "ok" : lowerCase(findings.get(0).severity()),
                 findings.stream().map(DeploymentStatus::finding).toList(),
                 snapshot.notChecked(),
                 topology.unkeptPromises(),
                 backup);
     }
 
-    /** The worst first, since those of a backup are warnings. */
+    /** Worst first. A backup's findings are only warnings, so appending them keeps that order. */
     static List<Finding> findings(Snapshot snapshot, @Nullable BackupReport backup) {
         return backup == null
                 ? snapshot.findings()
@@ -162,10 +162,10 @@ record DeploymentStatus(
 
     private static FindingStatus finding(Finding finding) {
         return new FindingStatus(
-                word(finding.severity()), finding.code(), finding.shard(), finding.server(), finding.seen());
+                lowerCase(finding.severity()), finding.code(), finding.shard(), finding.server(), finding.seen());
     }
 
-    private static String word(Severity severity) {
+    private static String lowerCase(Severity severity) {
         return severity.name().toLowerCase(Locale.ROOT);
     }
 
@@ -174,7 +174,7 @@ record DeploymentStatus(
     }
 
     /** Whether any server has answered. */
-    boolean isAnswered() {
+    boolean anyServerAnswered() {
         return sentinels.stream().anyMatch(SentinelStatus::reachable)
                 || shards.stream()
                         .anyMatch(shard ->
@@ -223,11 +223,11 @@ record DeploymentStatus(
                 .orElseGet(() -> node(
                         node,
                         primary,
-                        deployment.mode() != Deployment.Mode.STANDALONE && isOnlyUnreached(shard, node)));
+                        deployment.mode() != Deployment.Mode.STANDALONE && isUnreachableButInStep(shard, node)));
     }
 
-    /** In a Sentinel group or a cluster such a replica has a finding, since clients must reach it. Still it is not down. */
-    private static boolean isOnlyUnreached(Shard shard, Node node) {
+    /** Whether this process cannot reach a replica that its primary reports as in step. Such a replica is not shown as down. */
+    private static boolean isUnreachableButInStep(Shard shard, Node node) {
         return !node.reachable() && node.isAsked() && node.info() == null && shard.hasInStep(node);
     }
 

@@ -55,9 +55,9 @@ public final class DoctorCommand implements Callable<Integer> {
             paramLabel = "[NAME=]URI",
             arity = "1..*",
             description = "The deployments, best in quotes.",
-            converter = Patient.Converter.class)
+            converter = NamedDeployment.Converter.class)
     @SuppressWarnings("NullAway.Init") // picocli sets it
-    private List<Patient> deployments;
+    private List<NamedDeployment> deployments;
 
     @Option(
             names = "--fail-on",
@@ -88,17 +88,17 @@ public final class DoctorCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         Output output = common.output();
         List<String> names = Stream.concat(
-                        deployments.stream().map(Patient::name),
+                        deployments.stream().map(NamedDeployment::name),
                         folders.stream().map(Path::toString))
                 .toList();
-        AcceptedFindings accepted = common.checked(() -> accept.sorter(names));
+        AcceptedFindings accepted = common.checked(() -> accept.newFilter(names));
         return StopSignal.stops(ExitCode.INTERRUPTED, () -> run(output, accepted));
     }
 
     private ExitCode run(Output output, AcceptedFindings accepted) {
         List<Report> reports = new ArrayList<>();
-        for (Patient patient : deployments) {
-            Report report = accepted.without(patient.name, Doctor.examine(patient.deployment));
+        for (NamedDeployment each : deployments) {
+            Report report = accepted.without(each.name, Doctor.examine(each.deployment));
             reports.add(report);
             if (!output.isJson()) {
                 output.lines(DoctorText.lines(report));
@@ -131,15 +131,16 @@ public final class DoctorCommand implements Callable<Integer> {
             @JsonInclude(JsonInclude.Include.NON_EMPTY) List<AcceptedFindings.Entry> accepted) {}
 
     /** A deployment, and the name by which --accept knows it. */
-    private record Patient(String name, Deployment deployment) {
+    private record NamedDeployment(String name, Deployment deployment) {
 
-        static final class Converter implements ITypeConverter<Patient> {
+        static final class Converter implements ITypeConverter<NamedDeployment> {
 
             @Override
-            public Patient convert(String text) {
+            public NamedDeployment convert(String text) {
                 Named named = Named.uri(text);
                 Deployment deployment = new DeploymentConverter().convert(named.value());
-                return new Patient(Objects.requireNonNullElse(named.name(), Acceptance.nameOf(deployment)), deployment);
+                return new NamedDeployment(
+                        Objects.requireNonNullElse(named.name(), Acceptance.nameOf(deployment)), deployment);
             }
         }
     }

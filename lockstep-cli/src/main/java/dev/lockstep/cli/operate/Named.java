@@ -8,10 +8,10 @@ import org.jspecify.annotations.Nullable;
 /** An argument of the form {@code [NAME=]VALUE}. */
 record Named(@Nullable String name, String value) {
 
-    /** The name ends at the first '=' that a scheme follows. A URI without a name may have such a '=' only after its own scheme. */
+    /** A text that begins with a scheme has no name. In any other, the name ends at the first '=' before a scheme. */
     private static final Pattern URI = Pattern.compile("(?s)(?![\\w+-]+://)(.*?)=([\\w+-]+://.*)");
 
-    /** A folder with '=' in its path is written with a '/' before that, as in ./a=b. */
+    /** A name has no '/', so users write a folder with '=' in its path as ./a=b. */
     private static final Pattern FOLDER = Pattern.compile("(?s)([^=/]*)=(.+)");
 
     static Named uri(String text) {

@@ -145,7 +145,7 @@ public final class StatusCommand implements Callable<Integer> {
 
     private ExitCode watch(Observation observation, Duration interval, Output output) throws InterruptedException {
         try (Screen screen = Screen.on(output, !output.isJson())) {
-            while (output.isRead()) {
+            while (output.hasReader()) {
                 show(of(observation, observation.snapshot()), screen, output);
                 Thread.sleep(interval.toMillis());
             }
@@ -156,7 +156,7 @@ public final class StatusCommand implements Callable<Integer> {
     /** Without a primary, still shows the remaining nodes and what the sentinels report. */
     private ExitCode withoutPrimary(Observation observation, TopologyException why, Output output) {
         DeploymentStatus status = of(observation, observation.snapshot());
-        if (output.isJson() || status.isAnswered() || backup != null) {
+        if (output.isJson() || status.anyServerAnswered() || backup != null) {
             show(status, output::lines, output);
         }
         if (failOn != null && why.kind() == TopologyException.Kind.NO_PRIMARY) {

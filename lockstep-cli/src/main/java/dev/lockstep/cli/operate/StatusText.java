@@ -70,7 +70,7 @@ final class StatusText {
         lines.add(rows.next());
         for (ShardStatus shard : status.shards()) {
             if (cluster) {
-                lines.add(owner(shard));
+                lines.add(shardHeading(shard));
             }
             for (int i = 0; i <= shard.replicas().size(); i++) {
                 lines.add(rows.next());
@@ -78,7 +78,7 @@ final class StatusText {
         }
     }
 
-    private static AttributedString owner(ShardStatus shard) {
+    private static AttributedString shardHeading(ShardStatus shard) {
         String slots = shard.slots().isEmpty()
                 ? "no slots"
                 : "slots " + String.join(" ", shard.slots()) + " (" + number((long) shard.slotCount(), "") + ")";
@@ -95,31 +95,31 @@ final class StatusText {
         shard.replicas().forEach(replica -> table.row(node("replica", replica)));
     }
 
-    private static List<CharSequence> node(String place, NodeStatus node) {
-        boolean primary = place.equals("primary");
+    private static List<CharSequence> node(String expectedRole, NodeStatus node) {
+        boolean primary = expectedRole.equals("primary");
         return List.of(
-                Table.styled(place, primary ? BOLD : DEFAULT),
+                Table.styled(expectedRole, primary ? BOLD : DEFAULT),
                 node.address(),
-                state(place, node),
+                state(expectedRole, node),
                 primary ? "" : node.lagBytes() == null ? UNKNOWN : Sizes.text(node.lagBytes()),
                 primary ? "" : number(node.lagSeconds(), " s ago"),
                 link(node),
                 node.version() == null ? UNKNOWN : ShellText.inert(node.version()));
     }
 
-    private static AttributedString state(String place, NodeStatus node) {
+    private static AttributedString state(String expectedRole, NodeStatus node) {
         if (node.hidden()) {
             return new AttributedString("hidden");
         }
         if (!node.reachable()) {
-            return away(node.problem());
+            return unreachableState(node.problem());
         }
-        return node.role() == null || place.equals(node.role())
+        return node.role() == null || expectedRole.equals(node.role())
                 ? Table.styled("up", DEFAULT.foreground(GREEN))
                 : Table.styled("says " + node.role(), DEFAULT.foreground(YELLOW));
     }
 
-    private static AttributedString away(@Nullable String problem) {
+    private static AttributedString unreachableState(@Nullable String problem) {
         return ProblemText.isNotAsked(problem)
                 ? Table.styled("?", DEFAULT.foreground(YELLOW))
                 : Table.styled("down", DEFAULT.foreground(RED));
@@ -136,15 +136,17 @@ final class StatusText {
     private static Table sentinels(List<SentinelStatus> sentinels) {
         Table table = new Table("SENTINEL", "STATE", "NAMES", ">EPOCH", ">REPLICAS", ">OTHERS", "FLAGS");
         for (SentinelStatus sentinel : sentinels) {
-            boolean doubts = !sentinel.flags().equals("master");
+            boolean isFlagged = !sentinel.flags().equals("master");
             table.row(
                     sentinel.address(),
-                    sentinel.reachable() ? Table.styled("up", DEFAULT.foreground(GREEN)) : away(sentinel.problem()),
+                    sentinel.reachable()
+                            ? Table.styled("up", DEFAULT.foreground(GREEN))
+                            : unreachableState(sentinel.problem()),
                     sentinel.primary() == null ? UNKNOWN : sentinel.primary(),
                     number(sentinel.configEpoch(), ""),
                     String.valueOf(sentinel.replicas()),
                     String.valueOf(sentinel.otherSentinels()),
-                    Table.styled(sentinel.flags(), doubts ? DEFAULT.foreground(YELLOW) : DEFAULT));
+                    Table.styled(sentinel.flags(), isFlagged ? DEFAULT.foreground(YELLOW) : DEFAULT));
         }
         return table;
     }

@@ -62,7 +62,7 @@ public final class SwitchoverCommand implements Callable<Integer> {
             names = "--to",
             paramLabel = "HOST:PORT",
             description = "The replica that becomes the primary. Default: the sentinels choose.",
-            converter = Replica.class,
+            converter = AddressConverter.class,
             order = 1)
     private @Nullable NodeAddress to;
 
@@ -99,19 +99,19 @@ public final class SwitchoverCommand implements Callable<Integer> {
 
     /** Refuses an address behind which somebody else decides on the primary, or whose offsets cannot be compared. */
     private void refuseEndpoint(TopologyWatcher watcher) {
-        String elsewhere = "If a managed service or a proxy is behind it, start the failover there";
+        String advice = "If a managed service or a proxy is behind it, start the failover there";
         if (deployment.mode() == Deployment.Mode.STANDALONE) {
             throw refusal(
                     watcher.deployment().mode() == Deployment.Mode.CLUSTER
-                            ? "redis:// names one address, and that leads to a Redis Cluster. " + elsewhere
+                            ? "redis:// names one address, and that leads to a Redis Cluster. " + advice
                                     + ". If you run the cluster yourself, give redis-cluster://host:port"
                             : "redis:// names one address, and nothing would lead its clients to another primary. "
-                                    + elsewhere
+                                    + advice
                                     + ". If sentinels watch the server, give them (redis-sentinel://host:26379#name)");
         }
         String noHistory = watcher.current().unkeptPromises().get(Promise.DURABLE_WRITES);
         if (noHistory != null) {
-            throw refusal(noHistory + ", so nothing proves that a replica has every write. " + elsewhere);
+            throw refusal(noHistory + ", so nothing proves that a replica has every write. " + advice);
         }
     }
 
@@ -121,7 +121,7 @@ public final class SwitchoverCommand implements Callable<Integer> {
     }
 
     /** Reads the address of a server. */
-    static final class Replica implements ITypeConverter<NodeAddress> {
+    static final class AddressConverter implements ITypeConverter<NodeAddress> {
         @Override
         public NodeAddress convert(String text) {
             try {

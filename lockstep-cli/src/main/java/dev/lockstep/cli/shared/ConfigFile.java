@@ -31,8 +31,8 @@ import org.snakeyaml.engine.v2.nodes.SequenceNode;
 
 /** A YAML file of keys, each with a value or a list. Values stay the text that was typed. No message quotes one, as it may be a secret. */
 final class ConfigFile {
-    private static final int LONGEST = 1 << 20;
-    private static final String QUOTE =
+    private static final int MAX_BYTES = 1 << 20;
+    private static final String QUOTING_ADVICE =
             "Put a value in 'quotes' if it has ': ' or ' #', ends with ':', or begins with a sign such as *";
 
     /** A keyboard for Chinese types these in place of the signs of YAML. */
@@ -66,16 +66,16 @@ final class ConfigFile {
                 .orElseThrow(
                         () -> new IllegalArgumentException(file + " is empty; expected lines such as 'listen: 9641'"));
         if (!(root instanceof MappingNode mapping)) {
-            throw bad(
+            throw invalid(
                     root.getStartMark(),
-                    "expected lines such as 'listen: 9641', with a space after the colon" + fullWidth(yaml));
+                    "expected lines such as 'listen: 9641', with a space after the colon" + fullWidthHint(yaml));
         }
         List<Entry> entries = new ArrayList<>();
         for (NodeTuple tuple : mapping.getValue()) {
             Optional<Mark> at = tuple.getKeyNode().getStartMark();
             if (!(tuple.getKeyNode() instanceof ScalarNode name)
                     || !name.getValue().matches("[\\w-]+")) {
-                throw bad(at, "expected the name of an option before the colon");
+                throw invalid(at, "expected the name of an option before the colon");
             }
             String key =
                     name.getValue().toLowerCase(Locale.ROOT).replace('_', '-').replaceFirst("^--", "");
@@ -96,24 +96,26 @@ final class ConfigFile {
     private String text(String key, Node value, String yaml) {
         String label = labels.apply(key);
         if (value instanceof MappingNode && label.contains("=")) {
-            throw bad(
+            throw invalid(
                     value.getStartMark(),
                     key + " has a name with a colon after it; expected '=' and no space, in a list such as ['"
                             + label.replaceFirst("^\\[(\\w+=)]", "$1") + "']");
         }
         if (!(value instanceof ScalarNode scalar)) {
-            throw bad(value.getStartMark(), key + " has a nested value; expected text, or a list of texts. " + QUOTE);
+            throw invalid(
+                    value.getStartMark(),
+                    key + " has a nested value; expected text, or a list of texts. " + QUOTING_ADVICE);
         }
         if (scalar.getValue().isEmpty()
                 || (scalar.isPlain() && scalar.getValue().matches("~|null|Null|NULL"))) {
-            throw bad(value.getStartMark(), key + " has no value; give one, or remove the line");
+            throw invalid(value.getStartMark(), key + " has no value; give one, or remove the line");
         }
         if (scalar.isPlain() && scalar.getValue().matches("(?s)[‘’“”„].*")) {
-            throw bad(value.getStartMark(), key + " begins with a typographic quote; expected 'straight quotes'");
+            throw invalid(value.getStartMark(), key + " begins with a typographic quote; expected 'straight quotes'");
         }
         if (scalar.getScalarStyle() == ScalarStyle.DOUBLE_QUOTED
                 && typed(value, yaml).replace("\\\\", "").contains("\\x")) {
-            throw bad(
+            throw invalid(
                     value.getStartMark(),
                     key
                             + " has \\x in double quotes, where YAML makes a character of it and not a byte; use 'single quotes'");
@@ -121,7 +123,7 @@ final class ConfigFile {
         return isQuoted(value) ? scalar.getValue() : scalar.getValue().strip(); // YAML ends a block with a line break
     }
 
-    private static String fullWidth(String yaml) {
+    private static String fullWidthHint(String yaml) {
         return FULL_WIDTH
                 .matcher(yaml)
                 .results()
@@ -148,9 +150,10 @@ final class ConfigFile {
             return new Compose(LoadSettings.builder().build()).composeString(yaml);
         } catch (MarkedYamlEngineException e) { // its message quotes the line
             // The scanner notices a missing colon or quote only lines later.
-            throw bad(
+            throw invalid(
                     e instanceof ScannerException ? e.getContextMark().or(e::getProblemMark) : e.getProblemMark(),
-                    "this is not one YAML document; expected lines such as 'listen: 9641'. " + QUOTE + fullWidth(yaml));
+                    "this is not one YAML document; expected lines such as 'listen: 9641'. " + QUOTING_ADVICE
+                            + fullWidthHint(yaml));
         } catch (YamlEngineException e) {
             throw new IllegalArgumentException(file + " has control characters; save it as plain text in UTF-8", e);
         }
@@ -158,8 +161,8 @@ final class ConfigFile {
 
     private String load() {
         try (InputStream content = Files.newInputStream(file)) {
-            byte[] bytes = content.readNBytes(LONGEST + 1);
-            if (bytes.length > LONGEST) {
+            byte[] bytes = content.readNBytes(MAX_BYTES + 1);
+            if (bytes.length > MAX_BYTES) {
                 throw new IllegalArgumentException(file + " is longer than 1 MiB; expected a YAML file of options");
             }
             StringWriter text = new StringWriter();
@@ -175,7 +178,7 @@ final class ConfigFile {
         }
     }
 
-    private IllegalArgumentException bad(Optional<Mark> at, String why) {
+    private IllegalArgumentException invalid(Optional<Mark> at, String why) {
         return new IllegalArgumentException(where(at) + ": " + why);
     }
 

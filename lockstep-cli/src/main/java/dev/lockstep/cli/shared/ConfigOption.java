@@ -40,10 +40,10 @@ public final class ConfigOption {
     private @Nullable Path file;
 
     /** The message of picocli, with the file and the line in place of the option if the value came from there. */
-    static String placed(ParameterException failure, String message) {
+    static String withFilePosition(ParameterException failure, String message) {
         OptionSpec config = failure.getCommandLine().getCommandSpec().findOption("--config");
         Entry entry = config != null && config.parameterConsumer() instanceof Expansion expansion
-                ? expansion.taken.get(failure.getArgSpec())
+                ? expansion.fromFile.get(failure.getArgSpec())
                 : null;
         return entry == null
                 ? message
@@ -54,7 +54,7 @@ public final class ConfigOption {
     @SuppressWarnings("JdkObsolete") // picocli's Stack
     static final class Expansion implements IParameterConsumer {
         /** The entries that the command line has not replaced. */
-        private final Map<ArgSpec, Entry> taken = new LinkedHashMap<>();
+        private final Map<ArgSpec, Entry> fromFile = new LinkedHashMap<>();
 
         @Override
         public void consumeParameters(Stack<String> args, ArgSpec config, CommandSpec command) {
@@ -63,16 +63,16 @@ public final class ConfigOption {
                     throw new IllegalArgumentException("--config needs the name of a file");
                 }
                 Path file = TypedPath.of(args.pop());
-                Set<ArgSpec> typed = stillToCome(args, command);
+                Set<ArgSpec> typed = laterArguments(args, command);
                 if (typed.contains(config)) {
                     throw new IllegalArgumentException("--config is given twice; expected one file");
                 }
                 typed.addAll(command.commandLine().getParseResult().matchedArgs());
                 Map<String, ArgSpec> keys = keys(command, config);
-                taken.putAll(byArgument(new ConfigFile(file, key -> label(keys.get(key))).read(), keys));
-                taken.keySet().removeAll(typed);
+                fromFile.putAll(byArgument(new ConfigFile(file, key -> label(keys.get(key))).read(), keys));
+                fromFile.keySet().removeAll(typed);
                 List<String> words = new ArrayList<>();
-                taken.forEach((argument, entry) ->
+                fromFile.forEach((argument, entry) ->
                         entry.values().forEach(value -> words.addAll(words(entry, argument, value))));
                 Collections.reverse(words);
                 args.addAll(words);
@@ -84,7 +84,7 @@ public final class ConfigOption {
     }
 
     /** The options and parameters that the rest of the command line gives. Its first word is the last of the list. */
-    private static Set<ArgSpec> stillToCome(List<String> reversed, CommandSpec command) {
+    private static Set<ArgSpec> laterArguments(List<String> reversed, CommandSpec command) {
         Set<ArgSpec> typed = new HashSet<>();
         boolean isValue = false;
         for (int i = reversed.size() - 1; i >= 0; i--) {
@@ -123,17 +123,18 @@ public final class ConfigOption {
             ArgSpec argument = keys.get(entry.key());
             if (argument == null) {
                 List<String> meant = Spelling.nearest(entry.key(), keys.keySet());
-                throw bad(
+                throw invalid(
                         entry,
                         meant.isEmpty()
                                 ? "is no option. The keys are " + String.join(", ", keys.keySet())
                                 : "is no option. Did you mean " + String.join(" or ", meant) + "?");
             }
             if (seen.put(argument, entry) != null) {
-                throw bad(entry, "is given twice; keep one" + (argument.isMultiValue() ? ", with a list [a, b]" : ""));
+                throw invalid(
+                        entry, "is given twice; keep one" + (argument.isMultiValue() ? ", with a list [a, b]" : ""));
             }
             if (entry.values().size() != 1 && !argument.isMultiValue()) {
-                throw bad(entry, "has a list; expected one value");
+                throw invalid(entry, "has a list; expected one value");
             }
             if (argument.isMultiValue()
                     && entry.unquoted().stream().anyMatch(value -> value.matches("(?s).*[，、；].*"))) {
@@ -144,7 +145,7 @@ public final class ConfigOption {
                                         "has a full-width comma or semicolon, which separates nothing and stays in the value. Write a list such as ['a', 'b'], or put the one value in 'quotes'"));
             }
             if (argument.isMultiValue() && entry.unquoted().stream().anyMatch(value -> seemsSeveral(value, argument))) {
-                throw bad(
+                throw invalid(
                         entry,
                         "seems to have several values in one; write a list such as ['a', 'b'], or put the one value in 'quotes'");
             }
@@ -164,13 +165,13 @@ public final class ConfigOption {
             return switch (value.toLowerCase(Locale.ROOT)) {
                 case "true", "yes", "on" -> List.of("--" + entry.key());
                 case "false", "no", "off" -> List.of();
-                default -> throw bad(entry, "is a switch; expected true or false");
+                default -> throw invalid(entry, "is a switch; expected true or false");
             };
         }
         return List.of(argument.isOption() ? "--" + entry.key() + "=" + value : value);
     }
 
-    private static IllegalArgumentException bad(Entry entry, String why) {
+    private static IllegalArgumentException invalid(Entry entry, String why) {
         return new IllegalArgumentException(about(entry, why));
     }
 

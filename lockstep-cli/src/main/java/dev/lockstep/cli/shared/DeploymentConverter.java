@@ -8,8 +8,8 @@ import picocli.CommandLine.TypeConversionException;
 
 /** Reads a deployment URI. It throws picocli's own exception, because for any other picocli prints the URI with its password. */
 public final class DeploymentConverter implements ITypeConverter<Deployment> {
-    private static final String USUAL_PASSWORD = "REDISCLI_AUTH";
-    private static final String USUAL_PASSWORD_OF_SENTINELS = "REDIS_SENTINEL_PASSWORD";
+    private static final String PASSWORD_VARIABLE = "REDISCLI_AUTH";
+    private static final String SENTINEL_PASSWORD_VARIABLE = "REDIS_SENTINEL_PASSWORD";
 
     @Override
     public Deployment convert(String uri) {
@@ -31,16 +31,16 @@ public final class DeploymentConverter implements ITypeConverter<Deployment> {
      * @param side the prefix of the side's variables, such as {@code LOCKSTEP_SOURCE}
      */
     static Deployment read(String uri, String side, Map<String, String> environment) {
-        Map<String, String> own = new HashMap<>(environment);
-        prefer(side + "_AUTH", USUAL_PASSWORD, own);
-        prefer(side + "_SENTINEL_AUTH", USUAL_PASSWORD_OF_SENTINELS, own);
-        return read(uri, own);
+        Map<String, String> forSide = new HashMap<>(environment);
+        prefer(side + "_AUTH", PASSWORD_VARIABLE, forSide);
+        prefer(side + "_SENTINEL_AUTH", SENTINEL_PASSWORD_VARIABLE, forSide);
+        return read(uri, forSide);
     }
 
-    private static void prefer(String variable, String usual, Map<String, String> environment) {
+    private static void prefer(String variable, String general, Map<String, String> environment) {
         String password = environment.get(variable);
         if (password != null && !password.isEmpty()) {
-            environment.put(usual, password);
+            environment.put(general, password);
         }
     }
 

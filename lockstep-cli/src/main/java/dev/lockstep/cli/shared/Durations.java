@@ -54,13 +54,13 @@ public final class Durations implements ITypeConverter<Duration> {
 
     /** Takes the next argument as the option's value only if it is a time: in {@code --watch URI} it is not. */
     public static final class IfOneFollows implements IParameterConsumer {
-        static final String USUAL = "1s";
+        static final String WITHOUT_VALUE = "1s";
 
         @Override
         public void consumeParameters(Stack<String> args, ArgSpec option, CommandSpec command) {
             boolean follows = !args.isEmpty() && FORM.matcher(args.peek()).matches();
             try {
-                option.setValue(new Durations().convert(follows ? args.pop() : USUAL));
+                option.setValue(new Durations().convert(follows ? args.pop() : WITHOUT_VALUE));
             } catch (TypeConversionException e) {
                 // For any other exception, picocli prints all arguments, passwords included.
                 throw new ParameterException(command.commandLine(), String.valueOf(e.getMessage()), e);

@@ -64,12 +64,13 @@ public final class Failures
         }
         String name = command.getCommandSpec().qualifiedName();
         Set<String> commands = command.getSubcommands().keySet();
-        List<String> meant = Spelling.nearest(unmatched.getUnmatched().get(0).toLowerCase(Locale.ROOT), commands);
+        List<String> suggestions =
+                Spelling.nearest(unmatched.getUnmatched().get(0).toLowerCase(Locale.ROOT), commands);
         command.getErr()
                 .println(
-                        meant.isEmpty()
+                        suggestions.isEmpty()
                                 ? "The commands are " + String.join(", ", commands) + "."
-                                : "Did you mean: " + name + " " + String.join(" or " + name + " ", meant) + "?");
+                                : "Did you mean: " + name + " " + String.join(" or " + name + " ", suggestions) + "?");
         return true;
     }
 
@@ -81,7 +82,7 @@ public final class Failures
                     ? "Unknown option " + first.replaceFirst("=.*", "")
                     : "Unexpected argument '" + masked(first.replaceFirst("(?s)^(\\w[\\w+-]*://)?.*@", "$1***@")) + "'";
         }
-        return masked(ConfigOption.placed(failure, String.valueOf(failure.getMessage()))
+        return masked(ConfigOption.withFilePosition(failure, String.valueOf(failure.getMessage()))
                 .replaceFirst("' is not (an int|a long)$", "' is not a whole number")
                 .replaceFirst("^Invalid value for positional parameter at index \\d+ \\([^)]*\\): ", ""));
     }
@@ -108,8 +109,8 @@ public final class Failures
             failure.printStackTrace(err);
         }
         // Only for a service, because the scripts of earlier releases expect 1 from a server that is not ready.
-        boolean mayBeRestarted = common.isService() && failure instanceof SyncException e && e.serverWasNotReady();
-        return mayBeRestarted ? ExitCode.CANNOT_CONNECT.code() : getExitCode(failure);
+        boolean mayPassLater = common.isService() && failure instanceof SyncException e && e.serverWasNotReady();
+        return mayPassLater ? ExitCode.CANNOT_CONNECT.code() : getExitCode(failure);
     }
 
     /** A user may paste a whole message into a shell, so this makes its sentences harmless there. */

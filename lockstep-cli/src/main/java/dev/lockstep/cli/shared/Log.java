@@ -11,21 +11,21 @@ import org.slf4j.LoggerFactory;
 /** The command's log. By default it prints warnings on stderr, without stack traces. */
 public final class Log {
     private static final String BRIEF = "lockstep: %replace(%msg){'(?s):?\\n.*', ''}%n%nopex"; // the first line
-    private static final String CHATTY = "%d{HH:mm:ss.SSS} %-5level %logger{0}: %msg%n%nopex";
-    private static final String FULL = "%d{HH:mm:ss.SSS} %-5level [%thread] %logger: %msg%n";
+    private static final String VERBOSE = "%d{HH:mm:ss.SSS} %-5level %logger{0}: %msg%n%nopex";
+    private static final String DETAILED = "%d{HH:mm:ss.SSS} %-5level [%thread] %logger: %msg%n";
 
     /** One line for each event, whatever a server or a user has put into the message. */
-    private static final String TIMED =
+    private static final String SERVICE =
             "%d{yyyy-MM-dd'T'HH:mm:ss.SSSXXX} %-5level %replace(%msg){'\\s*[\\p{Cntrl}\\v]+\\s*', ' '}%n";
 
     /** The level that {@link #verbose} has set. A drill hands this system property on to the JVM of its clients. */
-    private static final String LEVEL = "lockstep.log-level";
+    private static final String LEVEL_PROPERTY = "lockstep.log-level";
 
     private Log() {}
 
     /** Sets the log up at the start of the JVM. */
     public static void start(LoggerContext context) {
-        String level = System.getProperty(LEVEL);
+        String level = System.getProperty(LEVEL_PROPERTY);
         if (level != null) {
             installVerbose(context, Level.toLevel(level));
             return;
@@ -37,17 +37,17 @@ public final class Log {
         context.getLogger("io.lettuce.core.masterreplica").setLevel(Level.OFF);
     }
 
-    /** Logs progress too. With {@code everything}, also logs details and stack traces. */
-    static void verbose(boolean everything) {
+    /** Logs progress too. With {@code debug}, also logs details and stack traces. */
+    static void verbose(boolean debug) {
         LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
         context.reset();
-        Level level = everything ? Level.DEBUG : Level.INFO;
-        System.setProperty(LEVEL, level.toString());
+        Level level = debug ? Level.DEBUG : Level.INFO;
+        System.setProperty(LEVEL_PROPERTY, level.toString());
         installVerbose(context, level);
     }
 
     private static void installVerbose(LoggerContext context, Level level) {
-        install(context, level.equals(Level.DEBUG) ? FULL : CHATTY, level);
+        install(context, level.equals(Level.DEBUG) ? DETAILED : VERBOSE, level);
     }
 
     /**
@@ -56,19 +56,19 @@ public final class Log {
      */
     static void asService() {
         LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
-        boolean everything = context.getLogger("dev.lockstep").isDebugEnabled();
+        boolean debug = context.getLogger("dev.lockstep").isDebugEnabled();
         context.getLogger(Logger.ROOT_LOGGER_NAME).detachAndStopAllAppenders();
-        append(context, everything ? TIMED : TIMED + "%nopex");
-        if (!everything) {
+        append(context, debug ? SERVICE : SERVICE + "%nopex");
+        if (!debug) {
             context.getLogger("dev.lockstep.cli").setLevel(Level.INFO);
             context.getLogger("dev.lockstep.watch").setLevel(Level.INFO);
         }
     }
 
-    private static void install(LoggerContext context, String pattern, Level ours) {
+    private static void install(LoggerContext context, String pattern, Level lockstepLevel) {
         append(context, pattern);
         context.getLogger(Logger.ROOT_LOGGER_NAME).setLevel(Level.ERROR);
-        context.getLogger("dev.lockstep").setLevel(ours);
+        context.getLogger("dev.lockstep").setLevel(lockstepLevel);
     }
 
     private static void append(LoggerContext context, String pattern) {

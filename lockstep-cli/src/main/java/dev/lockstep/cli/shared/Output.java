@@ -55,7 +55,7 @@ public final class Output {
     }
 
     /** Whether stdout still has a reader. {@code head}, for example, closes it early. */
-    public boolean isRead() {
+    public boolean hasReader() {
         return !out.checkError();
     }
 
@@ -87,7 +87,7 @@ public final class Output {
     }
 
     /** Prints an event or a warning on stderr, or into the log of a service. */
-    public void tell(Level level, String text) {
+    public void event(Level level, String text) {
         if (service) {
             LoggerFactory.getLogger(Output.class).atLevel(level).log("{}", text);
         } else {

@@ -12,7 +12,7 @@ import org.jline.utils.Signals;
  */
 public final class StopSignal {
     private static final String[] SIGNALS = {"INT", "TERM", "HUP"};
-    private static final int PATIENCE = 3;
+    private static final int SIGNALS_UNTIL_HALT = 3;
 
     private StopSignal() {}
 
@@ -21,13 +21,13 @@ public final class StopSignal {
         return stops(whenStopped, task, () -> {});
     }
 
-    /** @param lastWords runs after a signal has stopped the task, with whatever exception that ended */
-    public static int stops(ExitCode whenStopped, Callable<ExitCode> task, Runnable lastWords) throws Exception {
+    /** @param afterStop runs after a signal has stopped the task, whatever exception the task then threw */
+    public static int stops(ExitCode whenStopped, Callable<ExitCode> task, Runnable afterStop) throws Exception {
         Thread runner = Thread.currentThread();
         AtomicInteger received = new AtomicInteger();
         for (String signal : SIGNALS) {
             Signals.register(signal, () -> {
-                if (received.incrementAndGet() == PATIENCE) {
+                if (received.incrementAndGet() == SIGNALS_UNTIL_HALT) {
                     Runtime.getRuntime().halt(ExitCode.INTERRUPTED.code());
                 }
                 runner.interrupt();
@@ -39,7 +39,7 @@ public final class StopSignal {
             if (received.get() == 0) {
                 throw e;
             }
-            lastWords.run();
+            afterStop.run();
             return whenStopped.code();
         } finally {
             for (String signal : SIGNALS) {

@@ -14,7 +14,7 @@ public final class Table {
     private final List<AttributedString> titles;
     private final List<List<AttributedString>> rows = new ArrayList<>();
 
-    /** @param titles the columns; a title that begins with '>' makes its column end at the right */
+    /** @param titles the columns; a title that begins with '>' aligns its column to the right */
     public Table(String... titles) {
         this.titles = Arrays.stream(titles).map(AttributedString::new).toList();
     }
@@ -61,7 +61,7 @@ public final class Table {
 
     private AttributedString line(List<AttributedString> row, List<List<AttributedString>> all) {
         AttributedStringBuilder line = new AttributedStringBuilder();
-        int owed = 0; // spaces that only count when text follows
+        int pendingSpaces = 0; // written only if text follows
         for (int column = 0; column < row.size(); column++) {
             if (width(column, rows) == 0) {
                 continue;
@@ -69,12 +69,12 @@ public final class Table {
             AttributedString cell = row.get(column);
             int padding = width(column, all) - cell.columnLength();
             boolean right = titles.get(column).toString().startsWith(">");
-            owed += right ? padding : 0;
+            pendingSpaces += right ? padding : 0;
             if (cell.columnLength() > 0) {
-                line.append(" ".repeat(owed)).append(cell);
-                owed = 0;
+                line.append(" ".repeat(pendingSpaces)).append(cell);
+                pendingSpaces = 0;
             }
-            owed += GAP + (right ? 0 : padding);
+            pendingSpaces += GAP + (right ? 0 : padding);
         }
         return line.toAttributedString();
     }

@@ -19,7 +19,7 @@ public final class TokenOption {
             order = 41)
     private @Nullable Path file;
 
-    /** @throws IllegalArgumentException if the address or the token is unfit */
+    /** @throws IllegalArgumentException if the address or the token is invalid */
     public Access access(String listen) {
         // A shell's <(command) can be read only once.
         return file != null && Files.isRegularFile(file)
@@ -32,8 +32,7 @@ public final class TokenOption {
     }
 
     /** Null if the user gave none. */
-    @Nullable
-    String read() {
+    private @Nullable String read() {
         if (file != null) {
             return secret(file).read();
         }

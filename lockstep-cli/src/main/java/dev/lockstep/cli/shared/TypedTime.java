@@ -22,7 +22,7 @@ import picocli.CommandLine.TypeConversionException;
 
 /** Reads a point in time as people type it and programs print it, and refuses one that has two meanings. */
 public final class TypedTime {
-    /* It takes no time without a zone: the machine that restores may be in another one than its user thinks. */
+    /* A time without a zone is refused, because the machine that restores may be in another zone than its user thinks. */
 
     private static final String CLOCK = "\\d{1,2}:\\d\\d(?::\\d\\d(?:[.,]\\d{0,9})?)?(?: ?[AP]M)?";
     private static final String WEEKDAY = "^(MON|TUE|WED|THU|FRI|SAT|SUN)[A-Z]*,? ";
@@ -31,7 +31,7 @@ public final class TypedTime {
     private static final Pattern SPAN = Pattern.compile("(\\d{1,6}(?:\\.\\d{1,3})?|AN? ) ?"
             + "(S(?:EC(?:OND)?S?)?|M(?:IN(?:UTE)?S?)?|H(?:(?:OU)?RS?)?|D(?:AYS?)?|W(?:EEKS?)?) ?");
 
-    /** What the time zone database calls the winter and the summer of a place. */
+    /** The abbreviations of each zone's standard time and summer time. */
     private static final Map<String, String> ABBREVIATIONS = Map.ofEntries(
             Map.entry("WET WEST", "Europe/Lisbon"),
             Map.entry("GMT BST", "Europe/London"),
@@ -57,7 +57,7 @@ public final class TypedTime {
             Map.entry("MST MDT", "America/Denver"),
             Map.entry("EST EDT", "America/New_York"));
 
-    /** Those that {@code date} prints for several zones. */
+    /** The abbreviations that {@code date} prints for several zones. */
     private static final Map<String, String> AMBIGUOUS = Map.of(
             "CST", "America/Chicago, Asia/Shanghai or America/Havana",
             "CDT", "America/Chicago or America/Havana",
@@ -71,8 +71,8 @@ public final class TypedTime {
     }
 
     /**
-     * @param now from which "10 minutes ago" counts
-     * @throws TypeConversionException says how to write it
+     * @param now the time from which "10 minutes ago" counts
+     * @throws TypeConversionException with a message that says how to write the time
      */
     public static Instant parse(String text, Instant now) {
         TypedTime time = new TypedTime(text);
@@ -117,7 +117,7 @@ public final class TypedTime {
                     + " '2026-12-22 15:30 Europe/Berlin' or '10 minutes ago', seconds since 1970, or a moment's name");
         }
         String seconds = Objects.requireNonNullElse(form.group(6), "0").replace(',', '.');
-        LocalDateTime wall = LocalDateTime.of(
+        LocalDateTime localTime = LocalDateTime.of(
                 Integer.parseInt(form.group(1)),
                 month(form.group(2)),
                 Integer.parseInt(form.group(3)),
@@ -128,13 +128,13 @@ public final class TypedTime {
                         .remainder(BigDecimal.ONE)
                         .movePointRight(9)
                         .intValue());
-        if (words.matches(WEEKDAY + ".*") && !wall.getDayOfWeek().name().startsWith(words.substring(0, 3))) {
-            throw refused("names two days, because " + wall.toLocalDate() + " is a "
-                    + wall.getDayOfWeek().name().charAt(0)
-                    + wall.getDayOfWeek().name().substring(1).toLowerCase(Locale.ROOT)
+        if (words.matches(WEEKDAY + ".*") && !localTime.getDayOfWeek().name().startsWith(words.substring(0, 3))) {
+            throw refused("names two days, because " + localTime.toLocalDate() + " is a "
+                    + localTime.getDayOfWeek().name().charAt(0)
+                    + localTime.getDayOfWeek().name().substring(1).toLowerCase(Locale.ROOT)
                     + ". Leave the weekday out");
         }
-        return wall.toInstant(offset(wall, form.group(8)));
+        return localTime.toInstant(offset(localTime, form.group(8)));
     }
 
     /** Brings the compact form, and those of {@code date} and of mail, into the order of ISO 8601. */
@@ -163,10 +163,10 @@ public final class TypedTime {
         return hour % 12 + (form.group(7).equals("PM") ? 12 : 0);
     }
 
-    private ZoneOffset offset(LocalDateTime wall, String zone) {
+    private ZoneOffset offset(LocalDateTime localTime, String zone) {
         if (zone.isEmpty()) {
-            throw refused("is not a time with a zone. Add one, as in '" + wall + " UTC', '" + wall + " +01:00' or '"
-                    + wall + " Europe/Berlin'");
+            throw refused("is not a time with a zone. Add one, as in '" + localTime + " UTC', '" + localTime
+                    + " +01:00' or '" + localTime + " Europe/Berlin'");
         }
         if (zone.matches("Z|UTC?|GMT")) {
             return ZoneOffset.UTC;
@@ -181,40 +181,43 @@ public final class TypedTime {
         for (Map.Entry<String, String> place : ABBREVIATIONS.entrySet()) {
             int season = List.of(place.getKey().split(" ", -1)).indexOf(zone);
             if (season >= 0) {
-                return inSeason(wall, zone, ZoneId.of(place.getValue()), season);
+                return inSeason(localTime, zone, ZoneId.of(place.getValue()), season);
             }
         }
         return ZoneId.getAvailableZoneIds().stream()
                 .filter(name -> name.contains("/") && name.equalsIgnoreCase(zone))
                 .findFirst()
-                .map(name -> in(wall, ZoneId.of(name)))
+                .map(name -> in(localTime, ZoneId.of(name)))
                 .orElseThrow(() -> refused("has the unknown zone " + zone
                         + "; expected UTC, an offset such as +01:00, or a place such as Europe/Berlin"));
     }
 
     /** People write CET in July too, and then mean either the offset or the place. */
-    private ZoneOffset inSeason(LocalDateTime wall, String abbreviation, ZoneId place, int hoursAhead) {
+    private ZoneOffset inSeason(LocalDateTime localTime, String abbreviation, ZoneId place, int hoursAhead) {
         ZoneRules rules = place.getRules();
         ZoneOffset named = ZoneOffset.ofTotalSeconds(
-                rules.getStandardOffset(wall.atZone(place).toInstant()).getTotalSeconds() + 3600 * hoursAhead);
-        if (!rules.isValidOffset(wall, named)) {
+                rules.getStandardOffset(localTime.atZone(place).toInstant()).getTotalSeconds() + 3600 * hoursAhead);
+        if (!rules.isValidOffset(localTime, named)) {
             throw refused("has two meanings, because " + place + " did not have " + abbreviation + " then. Write "
-                    + either(wall, List.of(named, in(wall, place))));
+                    + either(localTime, List.of(named, in(localTime, place))));
         }
         return named;
     }
 
-    private ZoneOffset in(LocalDateTime wall, ZoneId place) {
-        ZoneOffsetTransition change = place.getRules().getTransition(wall);
+    private ZoneOffset in(LocalDateTime localTime, ZoneId place) {
+        ZoneOffsetTransition change = place.getRules().getTransition(localTime);
         if (change == null) {
-            return place.getRules().getOffset(wall);
+            return place.getRules().getOffset(localTime);
         }
         throw refused((change.isGap() ? "never came" : "came twice") + ", because the clocks of " + place
-                + " were changed. Write " + either(wall, List.of(change.getOffsetBefore(), change.getOffsetAfter())));
+                + " were changed. Write "
+                + either(localTime, List.of(change.getOffsetBefore(), change.getOffsetAfter())));
     }
 
-    private static String either(LocalDateTime wall, List<ZoneOffset> offsets) {
-        return offsets.stream().map(offset -> wall.atOffset(offset).toString()).collect(Collectors.joining(" or "));
+    private static String either(LocalDateTime localTime, List<ZoneOffset> offsets) {
+        return offsets.stream()
+                .map(offset -> localTime.atOffset(offset).toString())
+                .collect(Collectors.joining(" or "));
     }
 
     private TypeConversionException refused(String why) {

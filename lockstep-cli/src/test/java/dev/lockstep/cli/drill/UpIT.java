@@ -210,13 +210,13 @@ class UpIT {
         InetAddress loopback = InetAddress.getLoopbackAddress();
         ServerSocket taken = null;
         try {
-            taken = new ServerSocket(UpKind.USUAL_PORT, 1, loopback);
+            taken = new ServerSocket(UpKind.DEFAULT_PORT, 1, loopback);
         } catch (IOException e) {
             assertThat(e).as("somebody else has it, which is as good").hasMessageContaining("in use");
         }
         try (Child up = Child.start(temp, Map.of(), "up", "standalone")) {
             String uri = up.line();
-            assertThat(uri).startsWith("redis://127.0.0.1:").isNotEqualTo("redis://127.0.0.1:" + UpKind.USUAL_PORT);
+            assertThat(uri).startsWith("redis://127.0.0.1:").isNotEqualTo("redis://127.0.0.1:" + UpKind.DEFAULT_PORT);
             assertThat(up.err()).contains("Port 6379 is in use; taking free ports instead.");
             assertThat(up.end("TERM")).isZero();
         } finally {
