@@ -80,11 +80,11 @@ public final class BackupCost {
         run(Options.parse(BackupCost.class, OPTIONS, arguments), System.out);
     }
 
-    static Evidence run(PrintStream out, String... arguments) throws InterruptedException, IOException {
+    static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         return run(Options.read(BackupCost.class, OPTIONS, arguments), out);
     }
 
-    private static Evidence run(Options options, PrintStream out) throws InterruptedException, IOException {
+    private static Results run(Options options, PrintStream out) throws InterruptedException, IOException {
         try (LocalDeployment source = LocalRedis.standalone()
                         .replicas(1)
                         .config("appendonly", "no")
@@ -94,7 +94,7 @@ public final class BackupCost {
                 MixedWrites writes = new MixedWrites(source.primary().port(), 20_000)) {
             CopyData.TOGETHER.fill(jedis, options.number("--keys"));
             jedis.waitReplicas(1, 0);
-            Evidence evidence = new Evidence(
+            Results evidence = new Results(
                     "backup-cost",
                     "Lockstep has a heap of " + options.number("--heap") + " MB; " + source.serverVersion(),
                     options,

@@ -65,11 +65,11 @@ public final class DatabaseCosts {
         run(Options.parse(DatabaseCosts.class, OPTIONS, arguments), System.out);
     }
 
-    static Evidence run(PrintStream out, String... arguments) throws Exception {
+    static Results run(PrintStream out, String... arguments) throws Exception {
         return run(Options.read(DatabaseCosts.class, OPTIONS, arguments), out);
     }
 
-    private static Evidence run(Options options, PrintStream out)
+    private static Results run(Options options, PrintStream out)
             throws InterruptedException, IOException, SQLException {
         RedisClient client = RedisClient.create();
         try (LocalDeployment redis = new Servers(0, 0).start();
@@ -78,7 +78,7 @@ public final class DatabaseCosts {
                 StatefulRedisConnection<String, String> lettuce = client.connect(RedisURI.create(redis.uri()))) {
             products.run(CachedDatabase.migration(products.pool()));
             try (CachedDatabase database = CachedDatabase.of(lockstep, products.pool())) {
-                Evidence evidence = new Evidence(
+                Results evidence = new Results(
                         "database",
                         "Values of 100 bytes, " + Products.ROWS + " rows; " + redis.serverVersion()
                                 + " and PostgreSQL, one server each",
@@ -102,7 +102,7 @@ public final class DatabaseCosts {
         }
     }
 
-    private void compare(List<ProductCache> caches, Evidence evidence) throws InterruptedException, SQLException {
+    private void compare(List<ProductCache> caches, Results evidence) throws InterruptedException, SQLException {
         for (ProductCache cache : caches) {
             for (int id = 0; id < Products.ROWS; id++) {
                 cache.read().get(id);

@@ -36,7 +36,7 @@ public final class DurableWrites {
     private static void run(Options options, PrintStream out) throws InterruptedException, IOException {
         try (LocalDeployment redis = new Servers(0, REPLICAS).start();
                 Lockstep cache = Lockstep.connect(redis.uri())) {
-            Evidence evidence = new Evidence(
+            Results evidence = new Results(
                     "durable-writes",
                     "SET of 100 bytes; " + redis.serverVersion() + ", " + new Servers(0, REPLICAS),
                     options,
@@ -49,7 +49,7 @@ public final class DurableWrites {
         }
     }
 
-    private static void compare(LocalDeployment redis, Lockstep cache, int writers, int millis, Evidence evidence)
+    private static void compare(LocalDeployment redis, Lockstep cache, int writers, int millis, Results evidence)
             throws InterruptedException {
         int port = redis.primary().port();
         View<String, String> durable = cache.primary().writing(Durability.allReplicas());

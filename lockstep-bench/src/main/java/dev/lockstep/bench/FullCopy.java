@@ -42,11 +42,11 @@ public final class FullCopy {
         run(Options.parse(FullCopy.class, OPTIONS, arguments), System.out);
     }
 
-    static Evidence run(PrintStream out, String... arguments) throws InterruptedException, IOException {
+    static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         return run(Options.read(FullCopy.class, OPTIONS, arguments), out);
     }
 
-    private static Evidence run(Options options, PrintStream out) throws InterruptedException, IOException {
+    private static Results run(Options options, PrintStream out) throws InterruptedException, IOException {
         Servers servers = new Servers(0, 0);
         int heap = options.number("--heap");
         List<CopyMethod> methods = List.of(
@@ -56,7 +56,7 @@ public final class FullCopy {
                 new ProcessCopy("redis-replicator", ReplicatorCopier.class, heap));
         try (LocalDeployment source = servers.start();
                 LocalDeployment target = servers.start()) {
-            Evidence evidence = new Evidence(
+            Results evidence = new Results(
                     "full-copy",
                     "Each copying process has a heap of " + heap + " MB; " + source.serverVersion(),
                     options,

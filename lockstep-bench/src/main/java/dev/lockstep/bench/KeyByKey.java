@@ -38,18 +38,18 @@ public final class KeyByKey {
         run(Options.parse(KeyByKey.class, OPTIONS, arguments), System.out);
     }
 
-    static Evidence run(PrintStream out, String... arguments) throws InterruptedException {
+    static Results run(PrintStream out, String... arguments) throws InterruptedException {
         return run(Options.read(KeyByKey.class, OPTIONS, arguments), out);
     }
 
-    private static Evidence run(Options options, PrintStream out) throws InterruptedException {
+    private static Results run(Options options, PrintStream out) throws InterruptedException {
         Servers servers = new Servers(0, 0);
         try (LocalDeployment source = servers.start();
                 LocalDeployment target = servers.start();
                 Jedis jedis = new Jedis("127.0.0.1", source.primary().port())) {
             source.primary().command("CONFIG", "SET", "repl-diskless-sync-delay", "0");
             CopyData.MIXED.fill(jedis, options.number("--keys"));
-            Evidence evidence = new Evidence("key-by-key", source.serverVersion(), options, out);
+            Results evidence = new Results("key-by-key", source.serverVersion(), options, out);
             evidence.compare(
                     CopyData.MIXED.name(options.number("--keys")),
                     FIGURES,

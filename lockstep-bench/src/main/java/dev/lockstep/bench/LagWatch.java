@@ -14,13 +14,13 @@ final class LagWatch {
     private static final long LOOK_NANOS = TimeUnit.MICROSECONDS.toNanos(500);
 
     private final Jedis server;
-    private final Marks marks;
+    private final MarkTimes marks;
     private final Thread thread;
     private Histogram lags = new Histogram(3); // guarded by this
     private volatile long seen;
     private volatile boolean stopped;
 
-    LagWatch(int port, Marks marks) {
+    LagWatch(int port, MarkTimes marks) {
         this.server = new Jedis("127.0.0.1", port);
         this.marks = marks;
         this.thread = new Thread(this::poll, "bench-lag-" + port);

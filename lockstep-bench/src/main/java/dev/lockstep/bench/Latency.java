@@ -70,7 +70,7 @@ public final class Latency {
 
     /** Calls at full speed, because at a low rate the JIT compiler would take minutes. This also fills the clients' pools. */
     private void warmUp(List<Contender> contenders) throws InterruptedException {
-        Load load = new Load(keys);
+        RoundRunner load = new RoundRunner(keys);
         LoadShape shape = new LoadShape("the warm-up", THREADS, 1, 1);
         Duration time = Duration.ofMillis(options.number("--millis"));
         Turns.take(
@@ -85,7 +85,7 @@ public final class Latency {
         FixedRate schedule = new FixedRate(rate, count, System::nanoTime, LockSupport::parkNanos);
         Callable<Object> thread = Executors.callable(() -> {
             try (Calls calls = contender.calls().apply(1)) {
-                schedule.work(i -> Worker.call(calls, keys, keys.any(ThreadLocalRandom.current()), i % 2 == 1));
+                schedule.work(i -> CallingThread.call(calls, keys, keys.any(ThreadLocalRandom.current()), i % 2 == 1));
             }
         });
         try {

@@ -65,8 +65,8 @@ final class MixedWrites implements AutoCloseable {
             while (writes - before < due && batch.size() < 1 << 16) {
                 add();
             }
-            if (passed / Marks.EVERY_NANOS >= mark) {
-                mark = passed / Marks.EVERY_NANOS + 1;
+            if (passed / MarkTimes.EVERY_NANOS >= mark) {
+                mark = passed / MarkTimes.EVERY_NANOS + 1;
                 marks.run();
                 command("INCR", MARK);
                 writes++;

@@ -65,16 +65,16 @@ public final class NearCacheHits {
         run(Options.parse(NearCacheHits.class, OPTIONS, arguments), System.out);
     }
 
-    static Evidence run(PrintStream out, String... arguments) throws InterruptedException, IOException {
+    static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         return run(Options.read(NearCacheHits.class, OPTIONS, arguments), out);
     }
 
-    private static Evidence run(Options options, PrintStream out) throws InterruptedException, IOException {
+    private static Results run(Options options, PrintStream out) throws InterruptedException, IOException {
         try (LocalDeployment redis = new Servers(0, 1).start();
                 RedissonLocalMaps redisson = new RedissonLocalMaps(redis.primary(), 2 * ENTRIES);
                 Lockstep cache = Lockstep.connect(redis.uri());
                 NearCache<String, String> near = NearCache.over(cache.session(), NearCacheSpec.entries(2 * ENTRIES))) {
-            Evidence evidence = new Evidence(
+            Results evidence = new Results(
                     "near-cache", ENTRIES + " entries in each cache; " + redis.serverVersion(), options, out);
             var hits = new NearCacheHits(cache, near, options);
             hits.fill();
@@ -107,7 +107,7 @@ public final class NearCacheHits {
         } while (near.stats().misses() > before);
     }
 
-    private void compare(int threads, Copies other, Evidence evidence) throws InterruptedException {
+    private void compare(int threads, Copies other, Results evidence) throws InterruptedException {
         evidence.compare(
                 threads == 1 ? "1 thread" : threads + " threads",
                 FIGURES,

@@ -62,11 +62,11 @@ public final class RestoreSpeed {
         run(Options.parse(RestoreSpeed.class, OPTIONS, arguments), System.out);
     }
 
-    static Evidence run(PrintStream out, String... arguments) throws InterruptedException, IOException {
+    static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         return run(Options.read(RestoreSpeed.class, OPTIONS, arguments), out);
     }
 
-    private static Evidence run(Options options, PrintStream out) throws InterruptedException, IOException {
+    private static Results run(Options options, PrintStream out) throws InterruptedException, IOException {
         try (LocalDeployment target = new Servers(0, 0).start();
                 LocalDeployment starting =
                         LocalRedis.standalone().config("appendonly", "yes").start()) {
@@ -75,7 +75,7 @@ public final class RestoreSpeed {
             speed.backUp(writes);
             LocalServer restarted = starting.primary();
             speed.handFilesTo(restarted);
-            Evidence evidence = new Evidence(
+            Results evidence = new Results(
                     "restore", "Lockstep has a heap of " + speed.heap + " MB; " + target.serverVersion(), options, out);
             evidence.compare(
                     String.format(Locale.ROOT, "%,d keys, and %,d later writes", speed.keys, writes),

@@ -26,10 +26,10 @@ public final class SessionReads {
             List.of(new ResultTable.Column("ops/s", 0, true), new ResultTable.Column("primary's CPU, µs/op", 2, true));
 
     private final LocalDeployment redis;
-    private final Load load;
+    private final RoundRunner load;
     private final Duration time;
 
-    private SessionReads(LocalDeployment redis, Load load, Duration time) {
+    private SessionReads(LocalDeployment redis, RoundRunner load, Duration time) {
         this.redis = redis;
         this.load = load;
         this.time = time;
@@ -50,7 +50,7 @@ public final class SessionReads {
                         MasterReplica.connect(client, StringCodec.UTF8, RedisURI.create(redis.uri()))) {
             replicas.setReadFrom(ReadFrom.REPLICA);
             primary.setReadFrom(ReadFrom.MASTER);
-            Evidence evidence = new Evidence(
+            Results evidence = new Results(
                     "session-reads",
                     "GET, every tenth call a SET, values of 100 bytes, 10,000 keys; " + redis.serverVersion() + ", "
                             + servers,
@@ -64,7 +64,7 @@ public final class SessionReads {
                     LettuceCalls.contender("Lockstep, primary()", cache.primary()));
             Keys keys = new Keys();
             keys.fill(contenders.get(0).calls().apply(1));
-            var reads = new SessionReads(redis, new Load(keys), Duration.ofMillis(options.number("--millis")));
+            var reads = new SessionReads(redis, new RoundRunner(keys), Duration.ofMillis(options.number("--millis")));
             for (LoadShape shape : LoadShape.ALL) {
                 LoadShape reading = shape.writingEvery(WRITE_EVERY);
                 evidence.compare(
@@ -82,7 +82,7 @@ public final class SessionReads {
 
     private double[] figures(Contender contender, LoadShape shape) throws InterruptedException {
         double before = primaryCpuMicros();
-        Round round = load.run(contender, shape, time);
+        RoundResult round = load.run(contender, shape, time);
         return new double[] {round.perSecond(), (primaryCpuMicros() - before) / round.operations()};
     }
 

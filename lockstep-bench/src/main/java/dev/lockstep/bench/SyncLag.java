@@ -42,7 +42,7 @@ public final class SyncLag {
 
     private final LocalDeployment source;
     private final MixedWrites writes;
-    private final Marks marks = new Marks();
+    private final MarkTimes marks = new MarkTimes();
     private final List<Follower> followers = new ArrayList<>();
 
     /** A copy of the source, with the process ids of its server and of its copier. A replica has no copier: its id is 0. */
@@ -57,16 +57,16 @@ public final class SyncLag {
         run(Options.parse(SyncLag.class, OPTIONS, arguments), System.out);
     }
 
-    static Evidence run(PrintStream out, String... arguments) throws InterruptedException, IOException {
+    static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         return run(Options.read(SyncLag.class, OPTIONS, arguments), out);
     }
 
-    private static Evidence run(Options options, PrintStream out) throws InterruptedException, IOException {
+    private static Results run(Options options, PrintStream out) throws InterruptedException, IOException {
         Servers servers = new Servers(0, 0);
         try (LocalDeployment source = servers.start();
                 LocalDeployment replica = servers.start();
                 LocalDeployment target = servers.start()) {
-            Evidence evidence = new Evidence(
+            Results evidence = new Results(
                     "sync-lag",
                     "The copying process has a heap of " + options.number("--heap") + " MB; " + source.serverVersion(),
                     options,

@@ -36,17 +36,17 @@ public final class Throughput {
         run(Options.parse(Throughput.class, OPTIONS, arguments), System.out);
     }
 
-    static Evidence run(PrintStream out, String... arguments) throws InterruptedException, IOException {
+    static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         return run(Options.read(Throughput.class, OPTIONS, arguments), out);
     }
 
-    private static Evidence run(Options options, PrintStream out) throws InterruptedException, IOException {
+    private static Results run(Options options, PrintStream out) throws InterruptedException, IOException {
         Servers servers = new Servers(options.number("--shards"), options.number("--replicas"));
         try (LocalDeployment deployment = servers.start();
                 Lockstep cache =
                         Lockstep.builder(Servers.deployment(deployment).build()).connect();
                 OtherClients peers = servers.peers(deployment)) {
-            Evidence evidence = new Evidence(
+            Results evidence = new Results(
                     "throughput-" + servers.kind(),
                     "GET and SET in turn, values of 100 bytes, 10,000 keys; " + deployment.serverVersion() + ", "
                             + servers,
@@ -55,7 +55,7 @@ public final class Throughput {
             List<Contender> contenders = peers.withLockstep(cache);
             Keys keys = new Keys();
             keys.fill(contenders.get(0).calls().apply(1));
-            Load load = new Load(keys);
+            RoundRunner load = new RoundRunner(keys);
             Duration time = Duration.ofMillis(options.number("--millis"));
             // Warm up under the busiest load: with a single caller, the JIT compiler would take minutes.
             Turns.take(

@@ -16,7 +16,7 @@ class BackupBenchmarksIT {
 
     @Test
     void bothWaysRestoreAll() throws Exception {
-        Evidence evidence = RestoreSpeed.run(UNREAD, "--rounds 1 --keys 2000 --writes 2000".split(" "));
+        Results evidence = RestoreSpeed.run(UNREAD, "--rounds 1 --keys 2000 --writes 2000".split(" "));
 
         assertThat(evidence.tables().get(0).rounds())
                 .hasSize(2)
@@ -25,7 +25,7 @@ class BackupBenchmarksIT {
 
     @Test
     void onlyTheReplicaForksForABackup() throws Exception {
-        Evidence evidence =
+        Results evidence =
                 BackupCost.run(UNREAD, "--rounds 1 --warmups 0 --millis 100 --keys 2000 --rate 1000".split(" "));
 
         double[] lockstep = evidence.tables().get(0).rounds().get("Lockstep").get(0);

@@ -20,7 +20,7 @@ class DatabaseCostsIT {
     void aHitAsksNoDatabaseAndAMissTwoStatementsMore() throws Exception {
         var text = new ByteArrayOutputStream();
 
-        Evidence evidence = DatabaseCosts.run(
+        Results evidence = DatabaseCosts.run(
                 new PrintStream(text, true, StandardCharsets.UTF_8),
                 "--rounds",
                 "1",

@@ -16,7 +16,7 @@ class FullCopyIT {
     void everyWayCopiesAll() throws Exception {
         var text = new ByteArrayOutputStream();
 
-        Evidence evidence = FullCopy.run(
+        Results evidence = FullCopy.run(
                 new PrintStream(text, true, StandardCharsets.UTF_8),
                 "--rounds",
                 "1",

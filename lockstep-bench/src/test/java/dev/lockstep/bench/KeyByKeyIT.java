@@ -14,7 +14,7 @@ class KeyByKeyIT {
 
     @Test
     void bothWaysCopy() throws Exception {
-        Evidence evidence = KeyByKey.run(
+        Results evidence = KeyByKey.run(
                 new PrintStream(OutputStream.nullOutputStream(), true, StandardCharsets.UTF_8),
                 "--rounds 1 --warmups 0 --millis 100 --keys 400".split(" ", -1));
 

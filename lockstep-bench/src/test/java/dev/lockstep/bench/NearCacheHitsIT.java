@@ -16,7 +16,7 @@ class NearCacheHitsIT {
     void allCachesHitAndEachPairFillsItsTable() throws Exception {
         var text = new ByteArrayOutputStream();
 
-        Evidence evidence = NearCacheHits.run(
+        Results evidence = NearCacheHits.run(
                 new PrintStream(text, true, StandardCharsets.UTF_8),
                 "--rounds",
                 "2",

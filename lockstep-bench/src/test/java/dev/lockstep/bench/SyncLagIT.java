@@ -16,7 +16,7 @@ class SyncLagIT {
     void bothFollowersTakeAllMarks() throws Exception {
         var text = new ByteArrayOutputStream();
 
-        Evidence evidence = SyncLag.run(
+        Results evidence = SyncLag.run(
                 new PrintStream(text, true, StandardCharsets.UTF_8),
                 "--rounds",
                 "2",

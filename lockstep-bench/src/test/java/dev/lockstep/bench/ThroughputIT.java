@@ -47,7 +47,7 @@ class ThroughputIT {
         List<String> arguments = new ArrayList<>(List.of("--rounds", "2", "--millis", "50", "--warmups", "1"));
         arguments.addAll(List.of(more));
 
-        Evidence evidence =
+        Results evidence =
                 Throughput.run(new PrintStream(text, true, StandardCharsets.UTF_8), arguments.toArray(String[]::new));
 
         assertThat(evidence.tables()).hasSize(loads).allSatisfy(table -> {

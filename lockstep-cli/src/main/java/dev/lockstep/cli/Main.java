@@ -1,6 +1,6 @@
 package dev.lockstep.cli;
 
-import dev.lockstep.cli.shared.Failures;
+import dev.lockstep.cli.shared.FailureHandler;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.PathConverter;
 import java.io.FileDescriptor;
@@ -30,7 +30,7 @@ public final class Main {
     }
 
     public static CommandLine commandLine() {
-        Failures failures = new Failures();
+        FailureHandler failures = new FailureHandler();
         CommandLine commandLine = new CommandLine(new LockstepCommand())
                 .registerConverter(Path.class, new PathConverter())
                 .setCommandName(Output.commandName())

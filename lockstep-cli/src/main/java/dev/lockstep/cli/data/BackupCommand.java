@@ -3,11 +3,11 @@ package dev.lockstep.cli.data;
 import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.ConfigOption;
 import dev.lockstep.cli.shared.DeploymentConverter;
-import dev.lockstep.cli.shared.Durations;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
-import dev.lockstep.cli.shared.Sizes;
 import dev.lockstep.cli.shared.StopSignal;
+import dev.lockstep.cli.shared.TypedDuration;
+import dev.lockstep.cli.shared.TypedSize;
 import dev.lockstep.cli.shared.VersionProvider;
 import dev.lockstep.sync.Backup;
 import dev.lockstep.sync.BackupListener;
@@ -75,7 +75,7 @@ public final class BackupCommand implements Callable<Integer> {
             names = "--every",
             paramLabel = "TIME",
             description = "How often each shard gets a new snapshot. Default: 24h.",
-            converter = Durations.class,
+            converter = TypedDuration.class,
             order = 3)
     private Duration every = Duration.ofHours(24);
 
@@ -84,7 +84,7 @@ public final class BackupCommand implements Callable<Integer> {
             paramLabel = "TIME",
             description =
                     "How long moments are kept, such as 30d. The two latest runs always stay. Default: as before in this folder; 7d in a new one.",
-            converter = Durations.class,
+            converter = TypedDuration.class,
             order = 4)
     private Duration keep = Duration.ofDays(7);
 
@@ -99,7 +99,7 @@ public final class BackupCommand implements Callable<Integer> {
             names = "--moment-every",
             paramLabel = "TIME",
             description = "How often to pause the source's writes briefly for an exact moment. Default: never.",
-            converter = Durations.class,
+            converter = TypedDuration.class,
             order = 5)
     private @Nullable Duration momentEvery;
 
@@ -128,7 +128,7 @@ public final class BackupCommand implements Callable<Integer> {
             names = "--upload-lag",
             paramLabel = "TIME",
             description = "By how much the copy of --after may be behind, 1m at least. Default: 1h.",
-            converter = Durations.class,
+            converter = TypedDuration.class,
             order = 9)
     private Duration uploadLag = Duration.ofHours(1);
 
@@ -258,7 +258,7 @@ public final class BackupCommand implements Callable<Integer> {
     }
 
     private void print(Facts facts, Output output) {
-        output.line(folder + " (" + Sizes.text(facts.bytes) + ") has "
+        output.line(folder + " (" + TypedSize.text(facts.bytes) + ") has "
                 + (facts.latest == null
                         ? "no sound moment."
                         : "moments from " + facts.oldest + " to " + facts.latest + "."));

@@ -1,9 +1,9 @@
 package dev.lockstep.cli.data;
 
-import dev.lockstep.cli.shared.Durations;
 import dev.lockstep.cli.shared.Output;
-import dev.lockstep.cli.shared.Sizes;
 import dev.lockstep.cli.shared.Table;
+import dev.lockstep.cli.shared.TypedDuration;
+import dev.lockstep.cli.shared.TypedSize;
 import dev.lockstep.sync.BackupListing;
 import dev.lockstep.sync.BackupState;
 import java.time.Duration;
@@ -73,7 +73,9 @@ record BackupList(
 
     void print(Output output) {
         output.line("Backup of " + deployment
-                + (keepSeconds == null ? "" : ", made with --keep " + Durations.text(Duration.ofSeconds(keepSeconds)))
+                + (keepSeconds == null
+                        ? ""
+                        : ", made with --keep " + TypedDuration.text(Duration.ofSeconds(keepSeconds)))
                 + ". This list compares no checksums; verify does.");
         Table table = new Table("FROM", "TO", ">KEYS FROM", ">KEYS TO", ">SIZE", "THEN");
         for (Period period : periods) {
@@ -87,7 +89,7 @@ record BackupList(
                     period.to,
                     text(period.firstKeys),
                     text(period.lastKeys),
-                    Sizes.text(period.bytes),
+                    TypedSize.text(period.bytes),
                     then);
         }
         if (periods.isEmpty()) {

@@ -17,10 +17,10 @@ final class DeploymentPair {
             paramLabel = "URI",
             required = true,
             description = "The source, best in quotes.",
-            converter = Source.Converter.class,
+            converter = SourceArgument.Converter.class,
             order = 1)
     @SuppressWarnings("NullAway.Init") // picocli sets it
-    private Source from;
+    private SourceArgument from;
 
     @Option(
             names = "--to",

@@ -1,8 +1,8 @@
 package dev.lockstep.cli.data;
 
-import dev.lockstep.cli.shared.Durations;
 import dev.lockstep.cli.shared.Output;
-import dev.lockstep.cli.shared.Sizes;
+import dev.lockstep.cli.shared.TypedDuration;
+import dev.lockstep.cli.shared.TypedSize;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.FileCheck;
@@ -57,7 +57,7 @@ record FolderFacts(
                     ok,
                     time.toString(),
                     "the latest moment can be restored, " + (ok ? "and is not" : "but is") + " older than "
-                            + Durations.text(maxAge));
+                            + TypedDuration.text(maxAge));
         }
     }
 
@@ -87,7 +87,12 @@ record FolderFacts(
 
     void print(Output output) {
         output.line(String.format(
-                Locale.ROOT, "%s: read %,d keys and %,d commands (%s)", verdict, keys, commands, Sizes.text(bytes)));
+                Locale.ROOT,
+                "%s: read %,d keys and %,d commands (%s)",
+                verdict,
+                keys,
+                commands,
+                TypedSize.text(bytes)));
         damage.forEach(place -> output.line("  damage: " + place));
         if (latest != null) {
             output.line("  moments: from " + oldest + " to " + latest);

@@ -2,7 +2,7 @@ package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
-import dev.lockstep.cli.shared.Sizes;
+import dev.lockstep.cli.shared.TypedSize;
 import dev.lockstep.sync.Load;
 import dev.lockstep.sync.LoadResult;
 import dev.lockstep.topology.Deployment;
@@ -47,7 +47,8 @@ record LoadFacts(
     void print(Output output) {
         files.forEach(file -> output.line("Read " + file));
         damage.forEach(place -> output.line("Left out: " + place + "."));
-        String what = String.format(Locale.ROOT, "%,d keys and %,d commands (%s)", keys, commands, Sizes.text(bytes));
+        String what =
+                String.format(Locale.ROOT, "%,d keys and %,d commands (%s)", keys, commands, TypedSize.text(bytes));
         if (!loaded) {
             output.line("The files have " + what + ". Nothing that was checked stands in the way of a load.");
             return;

@@ -1,7 +1,7 @@
 package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.Output;
-import dev.lockstep.cli.shared.Sizes;
+import dev.lockstep.cli.shared.TypedSize;
 import dev.lockstep.sync.LoadListener;
 import dev.lockstep.sync.SyncProgress.Phase;
 import java.time.Duration;
@@ -27,7 +27,7 @@ final class LoadProgress implements LoadListener {
                 case CHECK -> "Checked ";
                 case LOAD -> "Loaded ";
             };
-            output.event(Level.INFO, done + Sizes.text(bytes) + (total == 0 ? "" : " of " + Sizes.text(total)));
+            output.event(Level.INFO, done + TypedSize.text(bytes) + (total == 0 ? "" : " of " + TypedSize.text(total)));
         }
     }
 

@@ -1,6 +1,6 @@
 package dev.lockstep.cli.data;
 
-import dev.lockstep.cli.shared.Failures;
+import dev.lockstep.cli.shared.FailureHandler;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.sync.Preflight;
 import dev.lockstep.topology.ShellText;
@@ -29,7 +29,7 @@ record PreflightFacts(int schemaVersion, String from, String to, boolean ready, 
                 preflight.isClear(),
                 preflight.findings().stream()
                         .map(finding -> new FindingFacts(
-                                finding.weight().name(), Failures.masked(finding.seen()), finding.advice()))
+                                finding.weight().name(), FailureHandler.masked(finding.seen()), finding.advice()))
                         .toList());
     }
 

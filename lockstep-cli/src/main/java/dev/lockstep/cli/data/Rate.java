@@ -1,6 +1,6 @@
 package dev.lockstep.cli.data;
 
-import dev.lockstep.cli.shared.Sizes;
+import dev.lockstep.cli.shared.TypedSize;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
@@ -19,7 +19,7 @@ record Rate(long keys, long bytes) {
         public Rate convert(String text) {
             long number;
             try {
-                number = new Sizes().convert(text);
+                number = new TypedSize().convert(text);
             } catch (TypeConversionException e) {
                 throw new TypeConversionException(
                         "'" + text + "' is not a rate above zero; expected keys per second, such"

@@ -1,6 +1,6 @@
 package dev.lockstep.cli.data;
 
-import dev.lockstep.cli.shared.Failures;
+import dev.lockstep.cli.shared.FailureHandler;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.verify.Verify;
@@ -92,7 +92,7 @@ final class RepeatedComparison implements MeterBinder, AutoCloseable {
             LOG.info("The comparison was given up, because the copy fell behind. Another follows later");
         } catch (RuntimeException e) {
             if (!closed) {
-                String why = Failures.masked(e.getMessage() == null ? e.toString() : e.getMessage());
+                String why = FailureHandler.masked(e.getMessage() == null ? e.toString() : e.getMessage());
                 last = new Comparison(Instant.now(), "failed", 0, 0, why);
                 LOG.warn("The comparison failed, and the copy goes on: {}", why, e);
             }

@@ -2,12 +2,12 @@ package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.ConfigOption;
-import dev.lockstep.cli.shared.Durations;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.Screen;
-import dev.lockstep.cli.shared.Sizes;
 import dev.lockstep.cli.shared.StopSignal;
+import dev.lockstep.cli.shared.TypedDuration;
+import dev.lockstep.cli.shared.TypedSize;
 import dev.lockstep.cli.shared.VersionProvider;
 import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.Existing;
@@ -103,7 +103,7 @@ public final class SyncCommand implements Callable<Integer> {
             description =
                     "Size limit of that folder for each shard of the source, such as 512M. It must have room for a snapshot"
                             + " and for what is written meanwhile. Default: 8G.",
-            converter = Sizes.class,
+            converter = TypedSize.class,
             order = 12)
     private @Nullable Long spoolSize;
 
@@ -217,7 +217,7 @@ public final class SyncCommand implements Callable<Integer> {
             names = "--hold",
             paramLabel = "TIME",
             description = "How much longer the source accepts no writes after --cut-over, at least 10s. Default: 60s.",
-            converter = Durations.class,
+            converter = TypedDuration.class,
             order = 24)
     private Duration hold = Duration.ofMinutes(1);
 
@@ -298,7 +298,7 @@ public final class SyncCommand implements Callable<Integer> {
 
     private ExitCode run(SyncSettings settings, Optional<Access> access, Verify verify, SyncLog log, Output output)
             throws InterruptedException {
-        SyncPace speed = new SyncPace(pair.from().toString(), pair.to().toString());
+        SyncSpeed speed = new SyncSpeed(pair.from().toString(), pair.to().toString());
         try (SyncService service = new SyncService(speed)) {
             // First, so that a port that is taken leaves the servers untouched.
             access.map(service::listen).ifPresent(uri -> log.note("Listening on " + uri));
@@ -321,7 +321,7 @@ public final class SyncCommand implements Callable<Integer> {
     }
 
     /** Shows the progress until the copy is stopped, or has caught up if that is the goal. */
-    private void follow(Sync sync, SyncPace speed, SyncLog log, Output output) throws InterruptedException {
+    private void follow(Sync sync, SyncSpeed speed, SyncLog log, Output output) throws InterruptedException {
         // Check at least once a second, so that a failure ends the command even if --interval is long.
         Duration step = Collections.min(List.of(serviceOptions.interval(), SECOND));
         try (Screen screen = Screen.on(output, !output.isJson() && !serviceOptions.logs() && Output.isTerminal(1))) {

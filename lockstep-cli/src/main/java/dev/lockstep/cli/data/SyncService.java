@@ -17,12 +17,12 @@ import org.jspecify.annotations.Nullable;
 final class SyncService implements AutoCloseable {
     private static final SyncProgress NOT_BEGUN = new SyncProgress(Duration.ZERO, List.of());
 
-    private final SyncPace speed;
+    private final SyncSpeed speed;
     private volatile @Nullable Sync sync;
     private volatile @Nullable RepeatedComparison comparison;
     private @Nullable CopyServer server;
 
-    SyncService(SyncPace speed) {
+    SyncService(SyncSpeed speed) {
         this.speed = speed;
     }
 

@@ -5,8 +5,8 @@ import static org.jline.utils.AttributedStyle.GREEN;
 import static org.jline.utils.AttributedStyle.YELLOW;
 
 import dev.lockstep.cli.data.SyncFacts.ShardFacts;
-import dev.lockstep.cli.shared.Sizes;
 import dev.lockstep.cli.shared.Table;
+import dev.lockstep.cli.shared.TypedSize;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -36,7 +36,7 @@ final class SyncText {
                     String.format(Locale.ROOT, "%,d", shard.keys()),
                     rate(shard),
                     shard.secondsLeft() == null ? "" : seconds(shard.secondsLeft()),
-                    shard.lagBytes() == null ? "" : Sizes.text(shard.lagBytes()),
+                    shard.lagBytes() == null ? "" : TypedSize.text(shard.lagBytes()),
                     lagTime(shard.lagMillis()),
                     shard.problem() == null ? "" : shard.problem());
         }
@@ -59,7 +59,7 @@ final class SyncText {
                         + (shard.secondsLeft() == null ? "" : ", " + seconds(shard.secondsLeft()) + " left")
                 : shard.lagBytes() == null
                         ? ""
-                        : "lag " + Sizes.text(shard.lagBytes()) + ", " + lagTime(shard.lagMillis())
+                        : "lag " + TypedSize.text(shard.lagBytes()) + ", " + lagTime(shard.lagMillis())
                                 + (shard.bytesPerSecond() == null ? "" : ", " + rate(shard));
         return shard.shard() + ": " + phase(shard) + (what.isEmpty() ? "" : ", " + what)
                 + (shard.problem() == null ? "" : " (" + shard.problem() + ")");
@@ -85,14 +85,14 @@ final class SyncText {
     private static String snapshot(ShardFacts shard) {
         Long total = shard.snapshotTotalBytes();
         if (total == null) {
-            return Sizes.text(shard.snapshotBytes());
+            return TypedSize.text(shard.snapshotBytes());
         }
         long percent = total == 0 ? 100 : 100 * shard.snapshotBytes() / total;
-        return Sizes.text(shard.snapshotBytes()) + " of " + Sizes.text(total) + " (" + percent + "%)";
+        return TypedSize.text(shard.snapshotBytes()) + " of " + TypedSize.text(total) + " (" + percent + "%)";
     }
 
     private static String rate(ShardFacts shard) {
-        return shard.bytesPerSecond() == null ? "" : Sizes.text(shard.bytesPerSecond()) + "/s";
+        return shard.bytesPerSecond() == null ? "" : TypedSize.text(shard.bytesPerSecond()) + "/s";
     }
 
     private static String lagTime(@Nullable Long millis) {

@@ -1,10 +1,10 @@
 package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.CommonOptions;
-import dev.lockstep.cli.shared.Durations;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
+import dev.lockstep.cli.shared.TypedDuration;
 import dev.lockstep.cli.shared.VersionProvider;
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.FileCheck;
@@ -91,7 +91,7 @@ public final class VerifyCommand implements Callable<Integer> {
             description =
                     "With the FOLDER of a backup, for a monitor: exit with 0 if its latest moment can be restored and is not older than this,"
                             + " whatever gaps lie before. Else with 3.",
-            converter = Durations.class,
+            converter = TypedDuration.class,
             order = 2)
     private @Nullable Duration maxAge;
 
@@ -114,7 +114,7 @@ public final class VerifyCommand implements Callable<Integer> {
             description =
                     "How long a key may take until both sides agree on it. Give 5 times as long as the target may lag."
                             + " Default: 10s.",
-            converter = Durations.class,
+            converter = TypedDuration.class,
             order = 7)
     private @Nullable Duration patience;
 

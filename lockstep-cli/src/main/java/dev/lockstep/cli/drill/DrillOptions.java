@@ -1,6 +1,6 @@
 package dev.lockstep.cli.drill;
 
-import dev.lockstep.cli.shared.Durations;
+import dev.lockstep.cli.shared.TypedDuration;
 import dev.lockstep.drill.CopyDrillSettings;
 import dev.lockstep.drill.CopyFault;
 import dev.lockstep.drill.DatabaseDrillSettings;
@@ -102,7 +102,7 @@ final class DrillOptions {
                     "How long to make calls, 5s to 1h; default 60s if faults are drawn. With --workload sync about how"
                             + " long the faults go on, one every ten seconds; default 40s. With --workload database 10s to 1h;"
                             + " default 30s.",
-            converter = Durations.class,
+            converter = TypedDuration.class,
             order = 2)
     private @Nullable Duration duration;
 
@@ -137,7 +137,7 @@ final class DrillOptions {
             names = "--timeout",
             paramLabel = "TIME",
             description = "How long one call may take.",
-            converter = Durations.class,
+            converter = TypedDuration.class,
             order = 7)
     private @Nullable Duration timeout;
 

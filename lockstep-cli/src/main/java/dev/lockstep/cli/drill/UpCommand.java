@@ -83,7 +83,7 @@ public final class UpCommand implements Callable<Integer> {
     private @Nullable Integer port;
 
     @Mixin
-    private final Secrets secrets = new Secrets();
+    private final PasswordOptions secrets = new PasswordOptions();
 
     @Option(
             names = "--tls",

@@ -1,7 +1,7 @@
 package dev.lockstep.cli.operate;
 
-import dev.lockstep.cli.shared.Durations;
 import dev.lockstep.cli.shared.Spelling;
+import dev.lockstep.cli.shared.TypedDuration;
 import dev.lockstep.cli.shared.TypedTime;
 import dev.lockstep.doctor.Acceptance;
 import dev.lockstep.doctor.BackupReport;
@@ -60,7 +60,8 @@ final class AcceptOption {
         String code = code(parts.group(2).toLowerCase(Locale.ROOT).replace('_', '-'));
         try {
             if ("for".equalsIgnoreCase(parts.group(4))) {
-                Instant end = now.plus(new Durations().convert(parts.group(5))).truncatedTo(ChronoUnit.SECONDS);
+                Instant end =
+                        now.plus(new TypedDuration().convert(parts.group(5))).truncatedTo(ChronoUnit.SECONDS);
                 throw new IllegalArgumentException("--accept " + code
                         + " has 'for', which would begin anew at each start. Write 'until " + end + "'");
             }

@@ -137,7 +137,7 @@ public final class DoctorCommand implements Callable<Integer> {
 
             @Override
             public NamedDeployment convert(String text) {
-                Named named = Named.uri(text);
+                NamedArgument named = NamedArgument.uri(text);
                 Deployment deployment = new DeploymentConverter().convert(named.value());
                 return new NamedDeployment(
                         Objects.requireNonNullElse(named.name(), Acceptance.nameOf(deployment)), deployment);

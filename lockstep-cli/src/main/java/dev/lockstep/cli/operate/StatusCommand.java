@@ -2,11 +2,11 @@ package dev.lockstep.cli.operate;
 
 import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.DeploymentConverter;
-import dev.lockstep.cli.shared.Durations;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.Screen;
 import dev.lockstep.cli.shared.StopSignal;
+import dev.lockstep.cli.shared.TypedDuration;
 import dev.lockstep.cli.shared.VersionProvider;
 import dev.lockstep.doctor.Observation;
 import dev.lockstep.doctor.Severity;
@@ -68,7 +68,7 @@ public final class StatusCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "TIME",
             description = "Repeat until Ctrl-C, every second or at the given interval, such as 500ms.",
-            parameterConsumer = Durations.IfOneFollows.class,
+            parameterConsumer = TypedDuration.IfOneFollows.class,
             order = 1)
     private @Nullable Duration watch;
 

@@ -10,8 +10,8 @@ import dev.lockstep.cli.operate.DeploymentStatus.FindingStatus;
 import dev.lockstep.cli.operate.DeploymentStatus.NodeStatus;
 import dev.lockstep.cli.operate.DeploymentStatus.SentinelStatus;
 import dev.lockstep.cli.operate.DeploymentStatus.ShardStatus;
-import dev.lockstep.cli.shared.Sizes;
 import dev.lockstep.cli.shared.Table;
+import dev.lockstep.cli.shared.TypedSize;
 import dev.lockstep.topology.ShellText;
 import dev.lockstep.topology.internal.ProblemText;
 import java.util.ArrayList;
@@ -101,7 +101,7 @@ final class StatusText {
                 Table.styled(expectedRole, primary ? BOLD : DEFAULT),
                 node.address(),
                 state(expectedRole, node),
-                primary ? "" : node.lagBytes() == null ? UNKNOWN : Sizes.text(node.lagBytes()),
+                primary ? "" : node.lagBytes() == null ? UNKNOWN : TypedSize.text(node.lagBytes()),
                 primary ? "" : number(node.lagSeconds(), " s ago"),
                 link(node),
                 node.version() == null ? UNKNOWN : ShellText.inert(node.version()));

@@ -1,10 +1,10 @@
 package dev.lockstep.cli.operate;
 
+import dev.lockstep.cli.shared.CommandRefusedException;
 import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.DeploymentConverter;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
-import dev.lockstep.cli.shared.RefusedException;
 import dev.lockstep.cli.shared.StopSignal;
 import dev.lockstep.cli.shared.VersionProvider;
 import dev.lockstep.doctor.Observation;
@@ -116,8 +116,8 @@ public final class SwitchoverCommand implements Callable<Integer> {
     }
 
     /** The command's own refusal, worded like those of {@link Switchover}. */
-    private static RefusedException refusal(String reason) {
-        return new RefusedException("The switchover was refused: " + reason + ". Nothing was changed");
+    private static CommandRefusedException refusal(String reason) {
+        return new CommandRefusedException("The switchover was refused: " + reason + ". Nothing was changed");
     }
 
     /** Reads the address of a server. */

@@ -2,11 +2,11 @@ package dev.lockstep.cli.operate;
 
 import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.ConfigOption;
-import dev.lockstep.cli.shared.Durations;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
 import dev.lockstep.cli.shared.TokenOption;
+import dev.lockstep.cli.shared.TypedDuration;
 import dev.lockstep.cli.shared.VersionProvider;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.TypedPath;
@@ -60,7 +60,7 @@ public final class WatchCommand implements Callable<Integer> {
             names = "--copy-lag",
             paramLabel = "TIME",
             description = "From which lag on a copy counts as behind. Default: 10s.",
-            converter = Durations.class,
+            converter = TypedDuration.class,
             order = 2)
     private @Nullable Duration copyLag;
 
@@ -68,7 +68,7 @@ public final class WatchCommand implements Callable<Integer> {
             names = "--replica-lag",
             paramLabel = "TIME",
             description = "From which lag on a replica counts as lagging. Default: 10s.",
-            converter = Durations.class,
+            converter = TypedDuration.class,
             order = 3)
     private @Nullable Duration replicaLag;
 
@@ -136,15 +136,15 @@ public final class WatchCommand implements Callable<Integer> {
         }
         WatchSettings settings = alarms.addTo(new WatchSettings(token.access(listen), history));
         for (String text : deployments) {
-            Named named = Named.uri(text);
+            NamedArgument named = NamedArgument.uri(text);
             settings.deployment(named.name(), Deployment.parse(named.value(), System.getenv()));
         }
         for (String text : copies) {
-            Named named = Named.uri(text);
+            NamedArgument named = NamedArgument.uri(text);
             settings.copy(named.name(), named.value());
         }
         for (String text : backups) {
-            Named named = Named.folder(text);
+            NamedArgument named = NamedArgument.folder(text);
             Path folder = TypedPath.of(named.value());
             settings.backup(named.name(), folder, () -> backupAge.examine(folder));
         }

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 class SyncTextTest {
     private static final long MIB = 1 << 20;
 
-    private final SyncPace pace = new SyncPace("redis://127.0.0.1:1", "redis://127.0.0.1:2");
+    private final SyncSpeed pace = new SyncSpeed("redis://127.0.0.1:1", "redis://127.0.0.1:2");
 
     private SyncFacts at(long seconds, Lane... lanes) {
         return pace.facts(new SyncProgress(Duration.ofSeconds(seconds), List.of(lanes)));

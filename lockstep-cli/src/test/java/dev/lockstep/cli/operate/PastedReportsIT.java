@@ -3,7 +3,7 @@ package dev.lockstep.cli.operate;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.cli.data.PreflightSample;
-import dev.lockstep.cli.shared.Failures;
+import dev.lockstep.cli.shared.FailureHandler;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.PlainOutput;
 import dev.lockstep.doctor.Finding;
@@ -92,8 +92,8 @@ class PastedReportsIT {
         Output output = PlainOutput.to(new PrintWriter(text), new PrintWriter(text));
         List<NotChecked> unchecked = List.of(new NotChecked("code", "a:1", told));
         output.lines(DoctorText.lines(new Report("redis://a?b=1&c=2", 1, List.of(finding), unchecked)));
-        output.line(
-                "lockstep: " + Failures.pastable("Refused: " + told + ":\n  " + decision + "\nNothing was changed"));
+        output.line("lockstep: "
+                + FailureHandler.pastable("Refused: " + told + ":\n  " + decision + "\nNothing was changed"));
         PreflightSample.print(told, output);
         Deployment deployment = Deployment.parse("redis://a", Map.of());
         Topology topology = new Topology(1, List.of(new Shard("a:1", List.of(SlotRange.ALL), 1, null, List.of())));

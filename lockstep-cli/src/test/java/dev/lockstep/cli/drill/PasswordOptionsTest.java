@@ -17,14 +17,14 @@ import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
-class SecretsTest {
+class PasswordOptionsTest {
     private static final Map<String, String> ENVIRONMENT = Map.of("REDISCLI_AUTH", "inherited");
 
     /** Something with secrets. */
     @Command
     private static final class Servers {
         @CommandLine.Mixin
-        private final Secrets secrets = new Secrets();
+        private final PasswordOptions secrets = new PasswordOptions();
     }
 
     @TempDir
@@ -33,7 +33,7 @@ class SecretsTest {
     private final StringWriter err = new StringWriter();
     private final Output output = PlainOutput.to(new PrintWriter(new StringWriter()), new PrintWriter(err, true));
 
-    private static Secrets parse(String... args) {
+    private static PasswordOptions parse(String... args) {
         return CommandLine.populateCommand(new Servers(), args).secrets;
     }
 
@@ -68,7 +68,8 @@ class SecretsTest {
 
     @Test
     void aFileThatOthersCanChangeIsRefused() throws IOException {
-        Secrets secrets = parse("--password-file", file("rw-rw-r--", "first").toString());
+        PasswordOptions secrets =
+                parse("--password-file", file("rw-rw-r--", "first").toString());
         assertThatThrownBy(() -> secrets.password(ENVIRONMENT, output)).hasMessageContaining("chmod go-w");
     }
 
@@ -81,7 +82,7 @@ class SecretsTest {
 
     @Test
     void whoseBlanksAreMeantIsToldWhatToDo() throws IOException {
-        Secrets secrets =
+        PasswordOptions secrets =
                 parse("--sentinel-password-file", file("rw-------", "first ").toString());
         assertThatThrownBy(() -> secrets.sentinelPassword(output))
                 .hasMessageContaining("--sentinel-password-file")
@@ -90,7 +91,8 @@ class SecretsTest {
 
     @Test
     void anEmptyFileIsRefused() throws IOException {
-        Secrets secrets = parse("--password-file", file("rw-------", "\n").toString());
+        PasswordOptions secrets =
+                parse("--password-file", file("rw-------", "\n").toString());
         assertThatThrownBy(() -> secrets.password(ENVIRONMENT, output)).hasMessageContaining("is empty");
     }
 }

@@ -10,23 +10,23 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /** Runs rounds: one shape of load on one contender for a given time. */
-final class Load {
+final class RoundRunner {
 
     private final OperatingSystemMXBean process = ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class);
     private final Keys keys;
 
-    Load(Keys keys) {
+    RoundRunner(Keys keys) {
         this.keys = keys;
     }
 
     /** @throws IllegalStateException if any call failed or got a wrong reply: then there is nothing to compare */
-    Round run(Contender contender, LoadShape shape, Duration time) throws InterruptedException {
+    RoundResult run(Contender contender, LoadShape shape, Duration time) throws InterruptedException {
         var running = new AtomicBoolean(true);
         var failure = new AtomicReference<@Nullable Throwable>();
-        List<Worker> workers = new ArrayList<>();
+        List<CallingThread> workers = new ArrayList<>();
         List<Thread> threads = new ArrayList<>();
         for (int i = 0; i < shape.threads(); i++) {
-            Worker worker = new Worker(contender, keys, shape, running::get, failure);
+            CallingThread worker = new CallingThread(contender, keys, shape, running::get, failure);
             workers.add(worker);
             threads.add(new Thread(worker, "bench-" + i));
         }
@@ -46,8 +46,8 @@ final class Load {
         if (why != null) {
             throw new IllegalStateException(contender.name() + " failed under " + shape.name(), why);
         }
-        long answered = workers.stream().mapToLong(Worker::answered).sum();
-        return new Round(answered, nanos, clientCpuNanos, serverCpuNanos);
+        long answered = workers.stream().mapToLong(CallingThread::answered).sum();
+        return new RoundResult(answered, nanos, clientCpuNanos, serverCpuNanos);
     }
 
     private static long serverCpuNanos() {

@@ -10,7 +10,7 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** One calling thread: GET and SET on random keys, or MGET, every reply checked. */
-final class Worker implements Runnable {
+final class CallingThread implements Runnable {
 
     private final Contender contender;
     private final Keys keys;
@@ -19,7 +19,7 @@ final class Worker implements Runnable {
     private final AtomicReference<@Nullable Throwable> failure;
     private final AtomicLong answered = new AtomicLong(); // written by one thread at a time
 
-    Worker(
+    CallingThread(
             Contender contender,
             Keys keys,
             LoadShape shape,

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /** The options that give passwords to the servers that {@code up} starts. */
-final class Secrets {
+final class PasswordOptions {
 
     @Option(
             names = "--password",

@@ -13,18 +13,18 @@ import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.TypeConversionException;
 
-class DurationsTest {
+class TypedDurationTest {
 
     @ParameterizedTest
     @CsvSource({"250ms,250", "2s,2000", "2,2000", "1.5,1500", "0.25s,250", "5m,300000", "1h,3600000"})
     void aNumberAloneIsSeconds(String text, long millis) {
-        assertThat(new Durations().convert(text)).isEqualTo(Duration.ofMillis(millis));
+        assertThat(new TypedDuration().convert(text)).isEqualTo(Duration.ofMillis(millis));
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "0", "0ms", "-1", "s", "1 s", "1w", "0.0001", "PT1S", "99999999"})
     void anythingElseIsRefusedWithWhatWasExpected(String text) {
-        assertThatThrownBy(() -> new Durations().convert(text))
+        assertThatThrownBy(() -> new TypedDuration().convert(text))
                 .isInstanceOf(TypeConversionException.class)
                 .hasMessageContaining("'" + text + "'")
                 .hasMessageContaining("500ms");
@@ -47,7 +47,7 @@ class DurationsTest {
     private static Duration consumed(Stack<String> args) {
         OptionSpec option =
                 OptionSpec.builder("--watch").type(Duration.class).arity("0..1").build();
-        new Durations.IfOneFollows()
+        new TypedDuration.IfOneFollows()
                 .consumeParameters(args, option, Main.commandLine().getCommandSpec());
         return option.getValue();
     }

@@ -8,7 +8,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine.TypeConversionException;
 
-class SizesTest {
+class TypedSizeTest {
 
     @ParameterizedTest
     @CsvSource({
@@ -23,13 +23,13 @@ class SizesTest {
         "2T,2199023255552"
     })
     void aNumberAloneIsBytesAndUnitsArePowersOf1024(String text, long bytes) {
-        assertThat(new Sizes().convert(text)).isEqualTo(bytes);
+        assertThat(new TypedSize().convert(text)).isEqualTo(bytes);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "0", "0G", "-1", "G", "1.5G", "8 G", "8X", "9000000000000000", "999999999999T"})
     void anythingElseIsRefusedWithWhatWasExpected(String text) {
-        assertThatThrownBy(() -> new Sizes().convert(text))
+        assertThatThrownBy(() -> new TypedSize().convert(text))
                 .isInstanceOf(TypeConversionException.class)
                 .hasMessageContaining("'" + text + "'")
                 .hasMessageContaining("8G");
@@ -47,6 +47,6 @@ class SizesTest {
         "9223372036854775807,8388608.0 TiB"
     })
     void peopleReadALargeUnit(long bytes, String text) {
-        assertThat(Sizes.text(bytes)).isEqualTo(text);
+        assertThat(TypedSize.text(bytes)).isEqualTo(text);
     }
 }

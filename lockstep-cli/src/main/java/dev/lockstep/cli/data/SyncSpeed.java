@@ -16,7 +16,7 @@ import java.util.function.LongBinaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /** Calculates the speed of a copy from its progress now and a few seconds ago. Thread-safe. */
-final class SyncPace {
+final class SyncSpeed {
     private static final Duration WINDOW = Duration.ofSeconds(10);
 
     /** The least time between two samples. Each HTTP request offers one, so their number needs a limit. */
@@ -36,7 +36,7 @@ final class SyncPace {
         }
     }
 
-    SyncPace(String from, String to) {
+    SyncSpeed(String from, String to) {
         this.from = from;
         this.to = to;
     }

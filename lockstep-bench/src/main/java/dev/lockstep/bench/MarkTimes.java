@@ -5,7 +5,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
 
 /** The time at which each mark was written. A mark is a counter value in the stream of writes. Thread-safe. */
-final class Marks {
+final class MarkTimes {
 
     static final long EVERY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 

@@ -16,22 +16,22 @@ import picocli.CommandLine.TypeConversionException;
  *
  * @param deployment null for files
  */
-record Source(@Nullable Deployment deployment, List<Path> files) {
+record SourceArgument(@Nullable Deployment deployment, List<Path> files) {
 
     private static final String FILE = "(?i)^file:(//(localhost)?(?=/))?";
 
     /** Reads a URI, or {@code file:} and paths with commas between them. */
-    static final class Converter implements ITypeConverter<Source> {
+    static final class Converter implements ITypeConverter<SourceArgument> {
         @Override
-        public Source convert(String text) {
+        public SourceArgument convert(String text) {
             if (!text.regionMatches(true, 0, "file:", 0, "file:".length())) {
                 if (!text.contains("://") && text.matches("(?is)[./~].*|.*\\.(rdb|aof|gz)")) {
                     throw new TypeConversionException("expected a URI. To load files, write file: before their path");
                 }
-                return new Source(new DeploymentConverter.OfSource().convert(text), List.of());
+                return new SourceArgument(new DeploymentConverter.OfSource().convert(text), List.of());
             }
             // A comma may be part of a name.
-            return new Source(
+            return new SourceArgument(
                     null,
                     Files.exists(path(text))
                             ? List.of(path(text))

@@ -8,7 +8,7 @@ package dev.lockstep.bench;
  * @param clientCpuNanos the CPU time of this whole process during the round
  * @param serverCpuNanos the CPU time of all servers together
  */
-record Round(long operations, long nanos, long clientCpuNanos, long serverCpuNanos) {
+record RoundResult(long operations, long nanos, long clientCpuNanos, long serverCpuNanos) {
 
     double perSecond() {
         return operations * 1e9 / nanos;

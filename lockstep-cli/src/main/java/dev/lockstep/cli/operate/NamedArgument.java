@@ -6,7 +6,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** An argument of the form {@code [NAME=]VALUE}. */
-record Named(@Nullable String name, String value) {
+record NamedArgument(@Nullable String name, String value) {
 
     /** A text that begins with a scheme has no name. In any other, the name ends at the first '=' before a scheme. */
     private static final Pattern URI = Pattern.compile("(?s)(?![\\w+-]+://)(.*?)=([\\w+-]+://.*)");
@@ -14,16 +14,16 @@ record Named(@Nullable String name, String value) {
     /** A name has no '/', so users write a folder with '=' in its path as ./a=b. */
     private static final Pattern FOLDER = Pattern.compile("(?s)([^=/]*)=(.+)");
 
-    static Named uri(String text) {
+    static NamedArgument uri(String text) {
         return of(text, URI);
     }
 
-    static Named folder(String text) {
+    static NamedArgument folder(String text) {
         return of(text, FOLDER);
     }
 
-    private static Named of(String text, Pattern form) {
+    private static NamedArgument of(String text, Pattern form) {
         Matcher parts = form.matcher(text.strip());
-        return parts.matches() ? new Named(parts.group(1), parts.group(2)) : new Named(null, text);
+        return parts.matches() ? new NamedArgument(parts.group(1), parts.group(2)) : new NamedArgument(null, text);
     }
 }

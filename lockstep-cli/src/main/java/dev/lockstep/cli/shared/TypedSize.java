@@ -7,7 +7,7 @@ import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
 /** A number of bytes as people write it: {@code 512M} or {@code 8G}, in powers of 1024; a number alone is bytes. */
-public final class Sizes implements ITypeConverter<Long> {
+public final class TypedSize implements ITypeConverter<Long> {
     private static final Pattern FORM = Pattern.compile("(\\d{1,15})([KMGT]?)(?:I?B)?");
     private static final String UNITS = "KMGT";
     private static final int STEP = 1024;

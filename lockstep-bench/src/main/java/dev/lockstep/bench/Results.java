@@ -17,7 +17,7 @@ import tools.jackson.databind.json.JsonMapper;
  * The results of a benchmark. It prints tables while the benchmark runs. If a folder was named, it then writes a JSON file with every
  * round, and a chart.
  */
-final class Evidence {
+final class Results {
 
     private final String name;
     private final String setting;
@@ -29,7 +29,7 @@ final class Evidence {
      * @param name the name of its files
      * @param setting what was measured, on what
      */
-    Evidence(String name, String setting, Options options, PrintStream out) {
+    Results(String name, String setting, Options options, PrintStream out) {
         this.name = name;
         this.setting = setting + "; " + options.rounds();
         this.options = options;
@@ -86,7 +86,7 @@ final class Evidence {
         Map<String, Object> all = new LinkedHashMap<>();
         all.put("command", options.command());
         all.put("setting", setting);
-        all.put("loads", tables.stream().map(Evidence::json).toList());
+        all.put("loads", tables.stream().map(Results::json).toList());
         return all;
     }
 

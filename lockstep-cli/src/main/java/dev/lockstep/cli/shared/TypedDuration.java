@@ -12,7 +12,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.TypeConversionException;
 
 /** Reads a time such as {@code 250ms}, {@code 2s}, {@code 1.5}, {@code 5m}; a number alone is seconds. */
-public final class Durations implements ITypeConverter<Duration> {
+public final class TypedDuration implements ITypeConverter<Duration> {
     private static final Pattern FORM = Pattern.compile("(\\d{1,6}(?:\\.\\d{1,3})?)(ms|s|m|h|d|)");
 
     @Override
@@ -60,7 +60,7 @@ public final class Durations implements ITypeConverter<Duration> {
         public void consumeParameters(Stack<String> args, ArgSpec option, CommandSpec command) {
             boolean follows = !args.isEmpty() && FORM.matcher(args.peek()).matches();
             try {
-                option.setValue(new Durations().convert(follows ? args.pop() : WITHOUT_VALUE));
+                option.setValue(new TypedDuration().convert(follows ? args.pop() : WITHOUT_VALUE));
             } catch (TypeConversionException e) {
                 // For any other exception, picocli prints all arguments, passwords included.
                 throw new ParameterException(command.commandLine(), String.valueOf(e.getMessage()), e);

@@ -24,7 +24,7 @@ import picocli.CommandLine.RunLast;
 import picocli.CommandLine.UnmatchedArgumentException;
 
 /** The message and the exit code of a failed command. It never prints a password, and a stack trace only with {@code --debug}. */
-public final class Failures
+public final class FailureHandler
         implements IParameterExceptionHandler,
                 IExecutionStrategy,
                 IExecutionExceptionHandler,
@@ -101,7 +101,7 @@ public final class Failures
         CommonOptions common = commonOptions(command);
         PrintWriter err = command.getErr();
         if (common.isService()) {
-            LoggerFactory.getLogger(Failures.class).error("{}", text(failure));
+            LoggerFactory.getLogger(FailureHandler.class).error("{}", text(failure));
         } else {
             err.println("lockstep: " + pastable(text(failure)));
         }
@@ -116,7 +116,7 @@ public final class Failures
     /** A user may paste a whole message into a shell, so this makes its sentences harmless there. */
     public static String pastable(String message) {
         List<String> lines = message.lines().toList();
-        if (lines.stream().noneMatch(Failures::isForShell)) {
+        if (lines.stream().noneMatch(FailureHandler::isForShell)) {
             return message;
         }
         return ShellText.inert(lines.get(0))
@@ -146,7 +146,7 @@ public final class Failures
         }
         if (failure instanceof TopologyException
                 || failure instanceof SwitchoverException
-                || failure instanceof RefusedException
+                || failure instanceof CommandRefusedException
                 || failure instanceof SyncException
                 || failure instanceof LocalRedisException
                 || failure instanceof UncheckedIOException) {

@@ -1,11 +1,11 @@
 package dev.lockstep.cli.shared;
 
 /** A command refuses to begin. Its message tells the user why. */
-public final class RefusedException extends RuntimeException {
+public final class CommandRefusedException extends RuntimeException {
 
     private static final long serialVersionUID = 1L;
 
-    public RefusedException(String message) {
+    public CommandRefusedException(String message) {
         super(message);
     }
 }
