@@ -1,10 +1,11 @@
 package dev.lockstep.sync.verify;
 
-import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.server.RateLimit;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -31,14 +32,16 @@ final class KeyScan {
 
     private final Side side;
     private final int database;
-    private final VerifySettings settings;
+    private final KeyFilter filter;
+    private final Duration patience;
     private final RateLimit rate;
     private final ExecutorService threads;
 
-    KeyScan(Side side, int database, VerifySettings settings, RateLimit rate, ExecutorService threads) {
+    KeyScan(Side side, int database, KeyFilter filter, Duration patience, RateLimit rate, ExecutorService threads) {
         this.side = side;
         this.database = database;
-        this.settings = settings;
+        this.filter = filter;
+        this.patience = patience;
         this.rate = rate;
         this.threads = threads;
     }
@@ -60,8 +63,7 @@ final class KeyScan {
                     moved.set(slot);
                 }
             }
-            if (moved.isEmpty()
-                    || side.clock().getAsLong() - since > settings.patience().toNanos()) {
+            if (moved.isEmpty() || side.clock().getAsLong() - since > patience.toNanos()) {
                 return moved;
             }
             Thread.sleep(PAUSE_MILLIS);
@@ -71,23 +73,23 @@ final class KeyScan {
     }
 
     private void scan(BitSet slots, Pages pages) throws InterruptedException {
-        Semaphore places = new Semaphore(IN_FLIGHT);
+        Semaphore inFlight = new Semaphore(IN_FLIGHT);
         AtomicReference<Throwable> failure = new AtomicReference<>();
         List<Future<?>> scans = new ArrayList<>();
         for (String shard : side.shards()) {
             scans.add(threads.submit(() -> {
-                scan(new ShardScan(side, shard, database, settings.filter().match()), slots, page -> {
-                    places.acquire();
+                scan(new ShardScan(side, shard, database, filter.match()), slots, page -> {
+                    inFlight.acquire();
                     threads.execute(() -> {
                         try {
                             pages.take(page);
                         } catch (InterruptedException | RuntimeException | Error e) {
                             failure.compareAndSet(null, e);
                         } finally {
-                            places.release();
+                            inFlight.release();
                         }
                     });
-                    failed(failure);
+                    rethrow(failure);
                 });
                 return null;
             }));
@@ -99,15 +101,15 @@ final class KeyScan {
                 failure.compareAndSet(null, e.getCause());
             }
         }
-        places.acquire(IN_FLIGHT);
-        failed(failure);
+        inFlight.acquire(IN_FLIGHT);
+        rethrow(failure);
     }
 
     private void scan(ShardScan scan, BitSet slots, Pages pages) throws InterruptedException {
         boolean all = slots.cardinality() == KeySlot.COUNT;
-        for (List<byte[]> told = scan.next(); told != null; told = scan.next()) {
-            List<byte[]> page = told.stream()
-                    .filter(key -> settings.filter().takes(key) && (all || slots.get(KeySlot.of(key))))
+        for (List<byte[]> keys = scan.next(); keys != null; keys = scan.next()) {
+            List<byte[]> page = keys.stream()
+                    .filter(key -> filter.takes(key) && (all || slots.get(KeySlot.of(key))))
                     .toList();
             if (!page.isEmpty()) {
                 rate.take(page.size());
@@ -116,16 +118,13 @@ final class KeyScan {
         }
     }
 
-    private static void failed(AtomicReference<Throwable> failure) throws InterruptedException {
+    private static void rethrow(AtomicReference<Throwable> failure) throws InterruptedException {
         Throwable why = failure.get();
         if (why instanceof InterruptedException) {
             throw new InterruptedException("Stopped");
         }
-        if (why instanceof SyncException known) {
-            throw new SyncException(String.valueOf(known.getMessage()), known);
-        }
         if (why != null) {
-            throw new IllegalStateException("The comparison failed", why);
+            throw Background.failure(why);
         }
     }
 

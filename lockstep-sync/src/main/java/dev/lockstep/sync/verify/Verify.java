@@ -7,6 +7,7 @@ import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyMap;
 import dev.lockstep.sync.internal.rdb.Loss;
+import dev.lockstep.sync.verify.VerifyRun.DatabasePair;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.TopologyException;
@@ -39,7 +40,14 @@ public final class Verify {
 
     private final Deployment source;
     private final Deployment target;
-    private VerifySettings settings = VerifySettings.USUAL;
+    private KeyFilter filter = KeyFilter.ALL;
+    private Set<Integer> databases = Set.of();
+    private long rate;
+    private int named = 100;
+    private Duration patience = Duration.ofSeconds(10);
+    private KeyMap map = KeyMap.NONE;
+    private boolean fieldExpiry = true;
+    private boolean shared;
     private VerifyListener listener = now -> {};
 
     private Verify(Deployment source, Deployment target) {
@@ -54,14 +62,13 @@ public final class Verify {
 
     /** Compares only keys that match one of these patterns, as {@code KEYS} takes them; all if there is none. */
     public Verify include(String... patterns) {
-        settings = settings.withFilter(
-                new KeyFilter(globs(patterns), settings.filter().exclude()));
+        filter = new KeyFilter(globs(patterns), filter.exclude());
         return this;
     }
 
     /** Leaves out keys that match one of these patterns, also if they match one of {@link #include}. */
     public Verify exclude(String... patterns) {
-        settings = settings.withFilter(new KeyFilter(settings.filter().include(), globs(patterns)));
+        filter = new KeyFilter(filter.include(), globs(patterns));
         return this;
     }
 
@@ -83,7 +90,7 @@ public final class Verify {
             throw new IllegalArgumentException("Databases are given, and by the URIs as well (" + source.database()
                     + " and " + target.database() + "); give them in one place");
         }
-        settings = settings.withDatabases(numbers);
+        databases = Set.copyOf(numbers);
         return this;
     }
 
@@ -93,7 +100,7 @@ public final class Verify {
      * @throws IllegalArgumentException if a number is negative, the database is mapped already, or the deployments name databases
      */
     public Verify mapDatabase(int from, int to) {
-        return with(settings.map().withDatabase(from, to));
+        return with(map.withDatabase(from, to));
     }
 
     /**
@@ -102,7 +109,7 @@ public final class Verify {
      * @throws IllegalArgumentException if it could give two keys the same name, or the deployments name databases
      */
     public Verify mapPrefix(String from, String to) {
-        return with(settings.map().withPrefix(from, to));
+        return with(map.withPrefix(from, to));
     }
 
     /**
@@ -110,16 +117,16 @@ public final class Verify {
      * has are no difference. The databases, patterns and mappings decide which of its keys count, as always.
      */
     public Verify sharedTarget() {
-        settings = settings.withSharedTarget();
+        shared = true;
         return this;
     }
 
-    private Verify with(KeyMap map) {
-        if (!pair().isEmpty()) {
+    private Verify with(KeyMap other) {
+        if (!databasesOfUris().isEmpty()) {
             throw new IllegalArgumentException("Keys are mapped, and the URIs name databases (" + source.database()
                     + " and " + target.database() + "); leave these out, and use --databases and --map-database");
         }
-        settings = settings.withMap(map);
+        map = other;
         return this;
     }
 
@@ -130,8 +137,7 @@ public final class Verify {
      * @throws IllegalArgumentException if a word names no loss
      */
     public Verify lose(String... words) {
-        settings = settings.withFieldExpiry(
-                !Arrays.stream(words).map(Loss::named).toList().contains(Loss.FIELD_EXPIRY));
+        fieldExpiry = !Arrays.stream(words).map(Loss::named).toList().contains(Loss.FIELD_EXPIRY);
         return this;
     }
 
@@ -144,7 +150,7 @@ public final class Verify {
         if (keysPerSecond < 0) {
             throw new IllegalArgumentException("The rate is in keys per second, 0 for no limit; got " + keysPerSecond);
         }
-        settings = settings.withRate(keysPerSecond);
+        rate = keysPerSecond;
         return this;
     }
 
@@ -157,7 +163,7 @@ public final class Verify {
         if (atMost < 0) {
             throw new IllegalArgumentException("The number of keys to name is 0 or more; got " + atMost);
         }
-        settings = settings.withNamed(atMost);
+        named = atMost;
         return this;
     }
 
@@ -171,7 +177,7 @@ public final class Verify {
         if (patience.isNegative() || patience.isZero()) {
             throw new IllegalArgumentException("The patience must be more than zero; got " + patience);
         }
-        settings = settings.withPatience(patience);
+        this.patience = patience;
         return this;
     }
 
@@ -189,8 +195,12 @@ public final class Verify {
      * @throws InterruptedException if this thread is interrupted, which is how to stop it
      */
     public VerifyResult run() throws InterruptedException {
-        try (VerifyRun run = open()) {
-            run.compareAll(pair(), null);
+        return run(settings(), listener);
+    }
+
+    private VerifyResult run(VerifySettings settings, VerifyListener progress) throws InterruptedException {
+        try (VerifyRun run = open(settings, progress)) {
+            run.compareAll(databasesOfUris(), null);
             return run.result(run.functions());
         }
     }
@@ -206,27 +216,32 @@ public final class Verify {
      * @throws IllegalArgumentException if a URI names a database
      */
     public Proof liveProof(Consumer<VerifyResult> results) {
-        if (!pair().isEmpty()) {
+        if (!databasesOfUris().isEmpty()) {
             throw new IllegalArgumentException("A URI names a database (" + source.database() + " and "
                     + target.database() + "), which a copy does not allow; leave it out");
         }
-        Verify fixed = new Verify(source, target).listener(listener);
-        fixed.settings = settings;
-        return new LiveProof(fixed::open, fixed::run, target, settings, results);
+        VerifySettings settings = settings();
+        VerifyListener progress = listener;
+        return new LiveProof(() -> open(settings, progress), () -> run(settings, progress), target, settings, results);
     }
 
-    private VerifyRun open() throws InterruptedException {
+    /** The present settings, which later calls do not change. */
+    private VerifySettings settings() {
+        return new VerifySettings(filter, databases, rate, named, patience, map, fieldExpiry, shared);
+    }
+
+    private VerifyRun open(VerifySettings settings, VerifyListener progress) throws InterruptedException {
         SecureRandom random = new SecureRandom();
         HashKey key = new HashKey(random.nextLong(), random.nextLong());
         LongSupplier clock = System::nanoTime;
-        // Elsewhere, since what starts Netty's threads forgets that its own thread was interrupted
+        // Start Netty on another thread: starting it clears the caller's interrupt flag.
         NetworkThreads threads = CompletableFuture.supplyAsync(() -> NetworkThreads.start(IO_THREADS))
                 .join();
         Side from = null;
         try {
             from = Side.open("source", source, threads.resources(), clock);
             Side to = Side.open("target", target, threads.resources(), clock);
-            return new VerifyRun(threads, from, to, settings, key, listener);
+            return new VerifyRun(threads, from, to, settings, key, progress);
         } catch (RuntimeException | InterruptedException e) {
             if (from != null) {
                 from.close();
@@ -240,7 +255,7 @@ public final class Verify {
     }
 
     /** The databases that the URIs name, if they name others than 0. */
-    private List<DatabasePair> pair() {
+    private List<DatabasePair> databasesOfUris() {
         return source.database() == 0 && target.database() == 0
                 ? List.of()
                 : List.of(new DatabasePair(source.database(), target.database()));

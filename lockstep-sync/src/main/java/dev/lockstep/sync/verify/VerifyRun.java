@@ -89,7 +89,10 @@ final class VerifyRun implements AutoCloseable {
         });
     }
 
-    /** Takes the keys that seem to differ, instead of a judge. */
+    /** A database of the source and the one of the target that it is compared with, by their numbers. */
+    record DatabasePair(int source, int target) {}
+
+    /** Takes the keys that seem to differ, so that the caller can judge them later. */
     @FunctionalInterface
     interface Postponed {
         /** Is called for each page of a scan. An exception ends the comparison. */
@@ -267,7 +270,7 @@ final class VerifyRun implements AutoCloseable {
         BothSides sides = sides(pair);
         SuspectJudge judge = judge(pair, sides, settings.patience());
         Future<?> settling = start(judge);
-        KeyScan ofSource = new KeyScan(source, pair.source(), settings, rate, threads);
+        KeyScan ofSource = new KeyScan(source, pair.source(), settings.filter(), settings.patience(), rate, threads);
         doubt(
                 "source",
                 await(
@@ -280,8 +283,8 @@ final class VerifyRun implements AutoCloseable {
         compared += keys.getAndSet(0);
         if (searched.add(pair.target())) {
             // The patterns are for the source's names.
-            VerifySettings there = settings.map().renames() ? settings.withFilter(KeyFilter.ALL) : settings;
-            KeyScan ofTarget = new KeyScan(target, pair.target(), there, rate, threads);
+            KeyFilter filter = settings.map().renames() ? KeyFilter.ALL : settings.filter();
+            KeyScan ofTarget = new KeyScan(target, pair.target(), filter, settings.patience(), rate, threads);
             doubt(
                     "target",
                     await(
@@ -338,7 +341,7 @@ final class VerifyRun implements AutoCloseable {
                 }
             }
         } catch (ExecutionException e) {
-            throw Background.failure(e);
+            throw Background.failure(e.getCause());
         }
     }
 

@@ -27,41 +27,6 @@ record VerifySettings(
         boolean fieldExpiry,
         boolean shared) {
 
-    static final VerifySettings USUAL =
-            new VerifySettings(KeyFilter.ALL, Set.of(), 0, 100, Duration.ofSeconds(10), KeyMap.NONE, true, false);
-
-    VerifySettings withFilter(KeyFilter other) {
-        return new VerifySettings(other, databases, rate, named, patience, map, fieldExpiry, shared);
-    }
-
-    VerifySettings withDatabases(Set<Integer> others) {
-        return new VerifySettings(filter, Set.copyOf(others), rate, named, patience, map, fieldExpiry, shared);
-    }
-
-    VerifySettings withRate(long other) {
-        return new VerifySettings(filter, databases, other, named, patience, map, fieldExpiry, shared);
-    }
-
-    VerifySettings withNamed(int other) {
-        return new VerifySettings(filter, databases, rate, other, patience, map, fieldExpiry, shared);
-    }
-
-    VerifySettings withPatience(Duration other) {
-        return new VerifySettings(filter, databases, rate, named, other, map, fieldExpiry, shared);
-    }
-
-    VerifySettings withFieldExpiry(boolean other) {
-        return new VerifySettings(filter, databases, rate, named, patience, map, other, shared);
-    }
-
-    VerifySettings withMap(KeyMap other) {
-        return new VerifySettings(filter, databases, rate, named, patience, other, fieldExpiry, shared);
-    }
-
-    VerifySettings withSharedTarget() {
-        return new VerifySettings(filter, databases, rate, named, patience, map, fieldExpiry, true);
-    }
-
     /** The selected databases of the source that become this one of the target. */
     List<Integer> sourceDatabases(int target) {
         return map.sourceDatabases(target).stream()

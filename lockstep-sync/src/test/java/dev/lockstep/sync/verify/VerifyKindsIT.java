@@ -9,6 +9,7 @@ import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.Releases;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.server.RateLimit;
 import dev.lockstep.sync.verify.VerifyResult.Verdict;
@@ -239,9 +240,15 @@ class VerifyKindsIT {
             ExecutorService threads = Executors.newCachedThreadPool();
             Set<String> seen = ConcurrentHashMap.newKeySet();
             AtomicReference<Future<?>> move = new AtomicReference<>();
-            VerifySettings patient = VerifySettings.USUAL.withPatience(Duration.ofSeconds(60));
+
             try (Side side = Side.open("source", deployment(servers.uri()), resources, System::nanoTime)) {
-                BitSet doubtful = new KeyScan(side, 0, patient, new RateLimit(800, System::nanoTime), threads)
+                BitSet doubtful = new KeyScan(
+                                side,
+                                0,
+                                KeyFilter.ALL,
+                                Duration.ofSeconds(60),
+                                new RateLimit(800, System::nanoTime),
+                                threads)
                         .run(page -> {
                             page.forEach(key -> seen.add(KeyText.of(key)));
                             synchronized (move) {
