@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.ErrorCode;
+import dev.lockstep.topology.internal.ServerVersion;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -56,7 +57,9 @@ final class ServerInspection {
     @Nullable
     RdbFormat format() throws RetryLaterException, InterruptedException {
         byte[] dump = server.askOrError("FUNCTION", "DUMP").bytes();
-        return dump == null ? RdbFormat.before7(server.facts().text("redis_version")) : RdbFormat.ofPayload(dump);
+        return dump == null
+                ? RdbFormat.before7(ServerVersion.asRedis(server.facts().info()))
+                : RdbFormat.ofPayload(dump);
     }
 
     int libraries() throws RetryLaterException, InterruptedException {

@@ -63,11 +63,11 @@ record BothSides(SideReader source, List<SideReader> merged, SideReader target, 
                 .get(0);
     }
 
-    private static <T> List<Both<T>> join(Future<List<T>> there, List<T> here) throws InterruptedException {
-        List<T> other = Background.join(there);
-        List<Both<T>> both = new ArrayList<>(here.size());
-        for (int i = 0; i < here.size(); i++) {
-            both.add(new Both<>(here.get(i), other.get(i)));
+    private static <T> List<Both<T>> join(Future<List<T>> atTarget, List<T> atSource) throws InterruptedException {
+        List<T> other = Background.join(atTarget);
+        List<Both<T>> both = new ArrayList<>(atSource.size());
+        for (int i = 0; i < atSource.size(); i++) {
+            both.add(new Both<>(atSource.get(i), other.get(i)));
         }
         return both;
     }

@@ -9,12 +9,12 @@ interface Content {
     List<ReadCommand> next();
 
     /** Whether some element may have been returned twice. */
-    default boolean isDoubtful() {
+    default boolean mayHaveDuplicates() {
         return false;
     }
 
     /** How many elements were read so far; bytes for a string. */
-    long told();
+    long elementsRead();
 
     /** The estimated size of the next replies. */
     long expectedBytes();

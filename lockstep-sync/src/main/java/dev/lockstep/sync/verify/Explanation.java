@@ -32,7 +32,7 @@ final class Explanation {
         KeyState source = suspect.states().getKey();
         KeyState target = suspect.states().getValue();
         List<Finding> findings = new ArrayList<>();
-        boolean deep = false;
+        boolean contentDiffers = false;
         for (Kind kind : suspect.kinds()) {
             switch (kind) {
                 case MISSING -> findings.add(new Finding(kind, "missing in the target"));
@@ -42,16 +42,16 @@ final class Explanation {
                 case EXPIRY ->
                     findings.add(
                             new Finding(kind, "expires " + source.expiry() + ", in the target " + target.expiry()));
-                default -> deep = true;
+                default -> contentDiffers = true;
             }
         }
-        if (deep) {
-            findings.addAll(inside(suspect, source.type()));
+        if (contentDiffers) {
+            findings.addAll(ofContent(suspect, source.type()));
         }
         return findings;
     }
 
-    private List<Finding> inside(Suspect suspect, String type) throws InterruptedException {
+    private List<Finding> ofContent(Suspect suspect, String type) throws InterruptedException {
         BitSet buckets = Buckets.all();
         if (elements(suspect.states().getKey()) + elements(suspect.states().getValue()) > Sample.MOST) {
             Both<KeyReading<Buckets>> rough = sides.read(suspect.key(), Buckets::new);
@@ -65,11 +65,12 @@ final class Explanation {
         });
         Both<Sample> samples =
                 new Both<>(read.source().elements(), read.target().elements());
-        Both<Long> lengths = new Both<>(read.source().told(), read.target().told());
+        Both<Long> lengths =
+                new Both<>(read.source().elementsRead(), read.target().elementsRead());
         List<Finding> findings = new ArrayList<>();
         for (Part part : Part.values()) {
             if (suspect.kinds().contains(part.kind) && part != Part.COUNTED && part != Part.OWNER) {
-                findings.add(new Finding(part.kind, words(part, type, lengths, samples, hashKey[0])));
+                findings.add(new Finding(part.kind, text(part, type, lengths, samples, hashKey[0])));
             }
         }
         return findings;
@@ -83,13 +84,13 @@ final class Explanation {
         return count;
     }
 
-    private static String words(Part part, String type, Both<Long> lengths, Both<Sample> samples, HashKey hashKey) {
+    private static String text(Part part, String type, Both<Long> lengths, Both<Sample> samples, HashKey hashKey) {
         Sample.Comparison found = Sample.compare(samples.source(), samples.target(), part);
         boolean more = samples.source().isFull() || samples.target().isFull();
         return switch (part) {
             case VALUE -> "value: " + value(type, lengths, found, more);
             case FIELD_EXPIRY -> "expiry of fields: " + counts("field", found, more);
-            case STREAM -> "stream: " + marks(samples, hashKey);
+            case STREAM -> "stream: " + header(samples, hashKey);
             case GROUP -> "groups: " + counts("group", found, more);
             case READ_COUNT, COUNTED -> "entries read: " + counts("group", found, more);
             case CONSUMER -> "consumers: " + counts("consumer", found, more);
@@ -114,33 +115,33 @@ final class Explanation {
     }
 
     private static String counts(String what, Sample.Comparison found, boolean more) {
-        StringJoiner words = new StringJoiner(", ");
-        count(words, found.changed(), what, "differs", "differ");
-        count(words, found.missing(), what, "is missing in the target", "are missing in the target");
-        count(words, found.extra(), what, "is only in the target", "are only in the target");
-        if (words.length() == 0) {
+        StringJoiner text = new StringJoiner(", ");
+        count(text, found.changed(), what, "differs", "differ");
+        count(text, found.missing(), what, "is missing in the target", "are missing in the target");
+        count(text, found.extra(), what, "is only in the target", "are only in the target");
+        if (text.length() == 0) {
             return "they differed, and do so no more";
         }
-        return (more ? "at least " : "") + words;
+        return (more ? "at least " : "") + text;
     }
 
-    private static void count(StringJoiner words, long count, String what, String one, String many) {
+    private static void count(StringJoiner text, long count, String what, String one, String many) {
         if (count == 1) {
-            words.add("1 " + what + " " + one);
+            text.add("1 " + what + " " + one);
         } else if (count > 1) {
             String plural = what.equals("entry") ? "entries" : what + "s";
-            words.add(String.format(Locale.ROOT, "%,d %s %s", count, plural, many));
+            text.add(String.format(Locale.ROOT, "%,d %s %s", count, plural, many));
         }
     }
 
-    private static String marks(Both<Sample> samples, HashKey hashKey) {
+    private static String header(Both<Sample> samples, HashKey hashKey) {
         StringJoiner differing = new StringJoiner(", ");
-        for (String mark : StreamContent.MARKS) {
-            Sample.Name name = nameOf(mark, hashKey);
-            Sample.Body here = samples.source().of(Part.STREAM).get(name);
-            Sample.Body there = samples.target().of(Part.STREAM).get(name);
-            if (here == null ? there != null : !here.equals(there)) {
-                differing.add(mark);
+        for (String field : StreamContent.HEADER_FIELDS) {
+            Sample.Name name = nameOf(field, hashKey);
+            Sample.Body atSource = samples.source().of(Part.STREAM).get(name);
+            Sample.Body atTarget = samples.target().of(Part.STREAM).get(name);
+            if (atSource == null ? atTarget != null : !atSource.equals(atTarget)) {
+                differing.add(field);
             }
         }
         return differing.length() == 0 ? "it differed, and does so no more" : "another " + differing;

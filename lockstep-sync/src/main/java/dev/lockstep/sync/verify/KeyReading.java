@@ -29,7 +29,7 @@ final class KeyReading<E extends Elements> {
     private final byte[] key;
     private final HashKey hashKey;
     private final Function<HashKey, E> sinks;
-    private final boolean whole;
+    private final boolean withValue;
 
     private @Nullable String type;
     private long expiry;
@@ -47,11 +47,11 @@ final class KeyReading<E extends Elements> {
     private int shares;
     private boolean unreadable;
 
-    private KeyReading(byte[] key, HashKey hashKey, Function<HashKey, E> sinks, boolean whole) {
+    private KeyReading(byte[] key, HashKey hashKey, Function<HashKey, E> sinks, boolean withValue) {
         this.key = key;
         this.hashKey = hashKey;
         this.sinks = sinks;
-        this.whole = whole;
+        this.withValue = withValue;
         this.elements = sinks.apply(hashKey);
     }
 
@@ -67,7 +67,7 @@ final class KeyReading<E extends Elements> {
 
     /** A new reading of the same key. */
     KeyReading<E> fresh() {
-        return new KeyReading<>(key, hashKey, sinks, whole);
+        return new KeyReading<>(key, hashKey, sinks, withValue);
     }
 
     byte[] key() {
@@ -80,9 +80,9 @@ final class KeyReading<E extends Elements> {
             relative = !traits.absoluteExpiry();
             return List.of(
                     ReadCommand.of((text, depth, index) -> type = ReadConnection.text(text), "TYPE", key),
-                    ReadCommand.of(number(told -> expiry = told), relative ? "PTTL" : "PEXPIRETIME", key));
+                    ReadCommand.of(number(reply -> expiry = reply), relative ? "PTTL" : "PEXPIRETIME", key));
         }
-        if (!whole || isAbsent() || unreadable) {
+        if (!withValue || isAbsent() || unreadable) {
             return List.of();
         }
         if (!sized) {
@@ -97,44 +97,44 @@ final class KeyReading<E extends Elements> {
                 return List.of();
             }
         }
-        List<ReadCommand> asks = content.next();
-        if (!asks.isEmpty()) {
-            return asks;
+        List<ReadCommand> commands = content.next();
+        if (!commands.isEmpty()) {
+            return commands;
         }
-        if (shares == 0 && content.isDoubtful()) {
+        if (shares == 0 && content.mayHaveDuplicates()) {
             shares = (int) Math.min(Integer.MAX_VALUE, 1 + length / SHARE);
             elements = sinks.apply(hashKey);
-            return again(traits);
+            return readNextShare(traits);
         }
         if (share + 1 < shares) {
             share++;
-            return again(traits);
+            return readNextShare(traits);
         }
         return List.of();
     }
 
-    private List<ReadCommand> again(ServerTraits traits) {
+    private List<ReadCommand> readNextShare(ServerTraits traits) {
         hasher().into(new Distinct(elements, share, shares));
         content = content(String.valueOf(type), traits);
         return content.next();
     }
 
-    private List<ReadCommand> sizes(String known) {
+    private List<ReadCommand> sizes(String typeName) {
         length = 1;
         bytes = 0;
-        List<ReadCommand> asks = new ArrayList<>();
-        String command = LENGTH.get(known);
+        List<ReadCommand> commands = new ArrayList<>();
+        String command = LENGTH.get(typeName);
         if (command != null) {
-            asks.add(ReadCommand.of(number(told -> length = told), command, key));
+            commands.add(ReadCommand.of(number(reply -> length = reply), command, key));
         }
-        asks.add(ReadCommand.ifAllowed(number(told -> bytes = told), "MEMORY", "USAGE", key));
-        return asks;
+        commands.add(ReadCommand.ifAllowed(number(reply -> bytes = reply), "MEMORY", "USAGE", key));
+        return commands;
     }
 
-    private Content content(String known, ServerTraits traits) {
+    private Content content(String typeName, ServerTraits traits) {
         Size size = new Size(length, bytes > 0 ? bytes : Math.max(1, length) * ELEMENT_BYTES);
         ElementHasher to = hasher();
-        return switch (known) {
+        return switch (typeName) {
             case "string" -> new StringContent(key, to);
             case "list" -> new ListContent(key, size, to);
             case "set" -> new UnorderedContent(key, false, false, size, to);
@@ -149,12 +149,12 @@ final class KeyReading<E extends Elements> {
     }
 
     private ElementHasher hasher() {
-        ElementHasher made = hasher;
-        if (made == null) {
-            made = new ElementHasher(hashKey, elements);
-            hasher = made;
+        ElementHasher result = hasher;
+        if (result == null) {
+            result = new ElementHasher(hashKey, elements);
+            hasher = result;
         }
-        return made;
+        return result;
     }
 
     private static StreamedReply.Tokens number(LongConsumer consumer) {
@@ -188,8 +188,8 @@ final class KeyReading<E extends Elements> {
     }
 
     /** How many elements were read; bytes for a string. */
-    long told() {
-        return content == null ? 0 : content.told();
+    long elementsRead() {
+        return content == null ? 0 : content.elementsRead();
     }
 
     E elements() {

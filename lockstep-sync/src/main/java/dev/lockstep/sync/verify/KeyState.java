@@ -4,7 +4,7 @@ import java.util.EnumSet;
 import java.util.Set;
 
 /**
- * The state of one key on one side, as read at one moment: enough to compare it, too little to copy it.
+ * The state of one key on one side, as read at one moment: its type, its expiry time and a digest of its value.
  *
  * @param type as the server names it; {@code none} if there is no such key
  * @param content the digest of its value

@@ -38,7 +38,7 @@ final class ListContent implements Content {
     }
 
     @Override
-    public long told() {
+    public long elementsRead() {
         return at;
     }
 

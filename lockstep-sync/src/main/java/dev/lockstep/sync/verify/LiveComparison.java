@@ -22,13 +22,13 @@ import org.jspecify.annotations.Nullable;
 
 /** A comparison that stays up to date while both sides change, because it compares each changed key again. */
 final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listener {
-    /* The source's stream and the target's news set marks. A mark goes before its key is read, and comes back if the sides were not
-     * alike. So a key without a mark was found equal after its last reported change. The copy lags, so a key that is not alike gets
-     * its verdict only in the pause. */
+    /* Each key that the source's stream or the target reports as changed gets a mark. A round removes the mark before it reads the key,
+     * and sets it again if the sides differ. So a key without a mark was found equal after its last reported change. The copy lags, so a
+     * key that differs gets its verdict only in the pause. */
 
     private static final long MOST_BYTES =
             Math.min(256L << 20, Runtime.getRuntime().maxMemory() / 8);
-    /** Between the rounds beside the first comparison, so that a key that changes all the time is not read all the time. */
+    /** The wait between two rounds during the first scan. Without it, a key that always changes would be read without end. */
     private static final long REST_MILLIS = 250;
     /** Nothing lags in the pause, so a difference need not last long. */
     private static final Duration PATIENCE_IN_PAUSE = Duration.ofSeconds(1);
@@ -37,9 +37,9 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     private final VerifySettings settings;
     private final TouchedKeys touched;
     private final Consumer<VerifyResult> results;
-    private final Whole whole;
+    private final FullComparison full;
     private final MarkedKeys marks;
-    private final TargetNews news;
+    private final TargetNews targetChanges;
     /** Each database in which the target has had keys, or the source has changed one. */
     private final Set<Integer> databases = new TreeSet<>();
 
@@ -48,20 +48,24 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
 
     /** An ordinary comparison of everything. */
     @FunctionalInterface
-    interface Whole {
+    interface FullComparison {
         VerifyResult run() throws InterruptedException;
     }
 
     /** @param run this object closes it */
     LiveComparison(
-            VerifyRun run, VerifySettings settings, TouchedKeys touched, Whole whole, Consumer<VerifyResult> results) {
+            VerifyRun run,
+            VerifySettings settings,
+            TouchedKeys touched,
+            FullComparison full,
+            Consumer<VerifyResult> results) {
         this.run = run;
         this.settings = settings;
         this.touched = touched;
-        this.whole = whole;
+        this.full = full;
         this.results = results;
         this.marks = new MarkedKeys(key -> settings.sourceName(key) != null, MOST_BYTES);
-        this.news = new TargetNews(
+        this.targetChanges = new TargetNews(
                 run.target(),
                 marks,
                 settings.filter().isAll()
@@ -71,7 +75,7 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
 
     void listen(ServerAccess target) throws RetryLaterException, InterruptedException {
         touched.add(this);
-        news.listen(target);
+        targetChanges.listen(target);
         databases.addAll(new SideFacts(run.target()).keysByDatabase().keySet());
     }
 
@@ -90,7 +94,7 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     public void compareAll() throws InterruptedException {
         Future<?> rounds = run.inBackground(() -> {
             while (!scanned) {
-                news.keepOpen();
+                targetChanges.keepOpen();
                 round();
                 synchronized (this) {
                     if (!scanned) {
@@ -127,7 +131,7 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
         Narrowing narrowing = new Narrowing();
         while (marks.lostTrack() == null) {
             long begun = run.now();
-            news.awaitAll();
+            targetChanges.awaitAll();
             Round round = round();
             long took = run.now() - begun;
             Narrowing.Next next = marks.hasOverflowed() ? Narrowing.Next.GIVE_UP : narrowing.after(took);
@@ -143,8 +147,8 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
 
     /** The rounds are long if many keys change, but also if many differ. An ordinary comparison tells these cases apart. */
     private boolean giveUp(Round last, Duration took) throws InterruptedException {
-        if (last.unlike() > 2 * last.reported()) {
-            VerifyResult result = whole.run();
+        if (last.unequal() > 2 * last.reported()) {
+            VerifyResult result = full.run();
             if (result.verdict() == VerifyResult.Verdict.DIFFERENT) {
                 results.accept(result);
                 return false;
@@ -166,10 +170,10 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     @Override
     public boolean holds() throws InterruptedException {
         Future<List<String>> functions = run.inBackground(run::functions);
-        news.awaitAll();
+        targetChanges.awaitAll();
         Map<Integer, List<byte[]>> rest = marks.lostTrack() == null ? takeMarked() : Map.of();
         for (Map.Entry<Integer, List<byte[]>> keys : rest.entrySet()) {
-            run.judge(keys.getKey(), run.unlike(keys.getKey(), keys.getValue()), PATIENCE_IN_PAUSE);
+            run.judge(keys.getKey(), run.unequal(keys.getKey(), keys.getValue()), PATIENCE_IN_PAUSE);
         }
         String lost = marks.hasOverflowed() ? "more keys changed than fit into memory" : marks.lostTrack();
         if (lost != null) {
@@ -182,23 +186,23 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     }
 
     /** @param reported how many changes the source reported during the round */
-    private record Round(int keys, int unlike, long reported) {}
+    private record Round(int keys, int unequal, long reported) {}
 
     private Round round() throws InterruptedException {
         long before = reported.get();
         int keys = 0;
-        int unlike = 0;
+        int unequal = 0;
         for (Map.Entry<Integer, List<byte[]>> marked : takeMarked().entrySet()) {
             keys += marked.getValue().size();
-            for (byte[] key : run.unlike(marked.getKey(), marked.getValue())) {
+            for (byte[] key : run.unequal(marked.getKey(), marked.getValue())) {
                 markAgain(marked.getKey(), key);
-                unlike++;
+                unequal++;
             }
         }
-        return new Round(keys, unlike, reported.get() - before);
+        return new Round(keys, unequal, reported.get() - before);
     }
 
-    /** Takes the source's database and name; a mark has the target's. */
+    /** Takes the source's database and name, and marks the key under those of the target. */
     private void markAgain(int database, byte[] key) {
         marks.add(settings.map().database(database), settings.map().name(key));
     }
@@ -207,7 +211,7 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     private Map<Integer, List<byte[]>> takeMarked() throws InterruptedException {
         Set<DatabaseKey> taken = marks.take();
         if (taken.stream().anyMatch(key -> key.database() == MarkedKeys.ANY_DATABASE)) {
-            // Only now, since the change behind a mark may have been the first in its database.
+            // Ask after taking the marks, since a marked key may be the first one of its database.
             databases.addAll(new SideFacts(run.target()).keysByDatabase().keySet());
         }
         Set<DatabaseKey> placed = new HashSet<>();
@@ -231,7 +235,7 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     @Override
     public void close() {
         touched.remove(this);
-        news.close();
+        targetChanges.close();
         run.close();
     }
 }

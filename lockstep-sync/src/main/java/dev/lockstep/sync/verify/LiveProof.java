@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /** The proof of a short cut-over. Called as a plain {@link Proof}, it compares everything. */
 record LiveProof(
         Opener opener,
-        LiveComparison.Whole whole,
+        LiveComparison.FullComparison full,
         Deployment target,
         VerifySettings settings,
         Consumer<VerifyResult> results)
@@ -28,22 +28,22 @@ record LiveProof(
 
     @Override
     public boolean holds() throws InterruptedException {
-        VerifyResult result = whole.run();
+        VerifyResult result = full.run();
         results.accept(result);
         return result.verdict() == VerifyResult.Verdict.EQUAL;
     }
 
     @Override
-    public @Nullable Comparison begin(TouchedKeys touched, ServerAccess access, Consumer<String> told)
+    public @Nullable Comparison begin(TouchedKeys touched, ServerAccess access, Consumer<String> warnings)
             throws InterruptedException {
-        LiveComparison comparison = new LiveComparison(opener.open(), settings, touched, whole, results);
+        LiveComparison comparison = new LiveComparison(opener.open(), settings, touched, full, results);
         boolean listening = false;
         try {
             comparison.listen(access.loggingInAs(target));
             listening = true;
             return comparison;
         } catch (OperatorNeededException e) {
-            told.accept("The target does not report its changes, so the pause lasts until every key is compared: "
+            warnings.accept("The target does not report its changes, so the pause lasts until every key is compared: "
                     + e.getMessage());
             return null;
         } catch (RetryLaterException e) {

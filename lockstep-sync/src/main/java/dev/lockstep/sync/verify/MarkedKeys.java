@@ -9,10 +9,10 @@ import org.jspecify.annotations.Nullable;
 /** The keys that must be compared again, each once, in bounded memory. Thread-safe. */
 final class MarkedKeys {
 
-    /** Stands for the database of a key that the target has named, since its news do not tell that. */
+    /** The database of a key that the target has reported: an invalidation message names none. */
     static final int ANY_DATABASE = -1;
 
-    /** What a key costs beside its name. */
+    /** The memory that a mark takes in addition to the name of its key. */
     private static final int BYTES_OF_A_MARK = 128;
 
     private final Predicate<byte[]> selected;

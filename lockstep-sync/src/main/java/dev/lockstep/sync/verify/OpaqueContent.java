@@ -42,7 +42,7 @@ final class OpaqueContent implements Content {
     }
 
     @Override
-    public long told() {
+    public long elementsRead() {
         return asked ? 1 : 0;
     }
 

@@ -138,18 +138,18 @@ final class ReadConnection implements AutoCloseable {
      *
      * @throws RedisException if one of them was not answered: the connection is lost, or was closed because of the silence
      */
-    void ask(List<ReadCommand> asks) throws InterruptedException {
-        if (asks.isEmpty()) {
+    void ask(List<ReadCommand> commands) throws InterruptedException {
+        if (commands.isEmpty()) {
             return;
         }
-        CountDownLatch latch = new CountDownLatch(asks.size());
-        asks.forEach(ask -> ask.ends(latch));
-        connection.dispatch(asks);
+        CountDownLatch latch = new CountDownLatch(commands.size());
+        commands.forEach(ask -> ask.ends(latch));
+        connection.dispatch(commands);
         if (!latch.await(patience.toMillis(), TimeUnit.MILLISECONDS)) {
             close();
             throw new RedisException(address + " did not answer within " + patience.toMillis() + " ms");
         }
-        for (ReadCommand ask : asks) {
+        for (ReadCommand ask : commands) {
             Throwable loss = ask.loss();
             if (loss != null) {
                 close();

@@ -18,11 +18,11 @@ record Redirect(@Nullable NodeAddress address, boolean asking) {
         if (!code.isRedirect()) {
             return null;
         }
-        String told = refusal.substring(refusal.lastIndexOf(' ') + 1);
+        String hostAndPort = refusal.substring(refusal.lastIndexOf(' ') + 1);
         try {
-            int colon = told.lastIndexOf(':');
-            int port = Integer.parseInt(told.substring(colon + 1));
-            String host = colon <= 0 ? from.host() : told.substring(0, colon);
+            int colon = hostAndPort.lastIndexOf(':');
+            int port = Integer.parseInt(hostAndPort.substring(colon + 1));
+            String host = colon <= 0 ? from.host() : hostAndPort.substring(0, colon);
             NodeAddress named = new NodeAddress(host.replaceAll("[\\[\\]]", ""), port);
             // "?" is an unknown host. No server redirects to itself, so that means another host with the same port.
             boolean unknown = host.equals("?") || named.equals(from);

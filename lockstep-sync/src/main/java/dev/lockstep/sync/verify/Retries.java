@@ -27,9 +27,9 @@ final class Retries {
      *
      * @throws SyncException if it was tried for long enough
      */
-    void failed(String trouble) throws InterruptedException {
+    void failed(String failure) throws InterruptedException {
         if (clock.getAsLong() - workedAt > side.patience().toNanos()) {
-            throw new SyncException("The " + side + " cannot be read: " + trouble + ". It was tried for "
+            throw new SyncException("The " + side + " cannot be read: " + failure + ". It was tried for "
                     + side.patience().toSeconds() + " s; when its servers answer again, run this again");
         }
         Thread.sleep(PAUSE_MILLIS);

@@ -53,13 +53,13 @@ final class Sample implements Elements {
 
     /** How a part of the source's value compares to the target's. */
     static Comparison compare(Sample source, Sample target, Part part) {
-        Map<Name, Body> here = source.of(part);
-        Map<Name, Body> there = target.of(part);
+        Map<Name, Body> atSource = source.of(part);
+        Map<Name, Body> atTarget = target.of(part);
         long missing = 0;
         long changed = 0;
         long first = Long.MAX_VALUE;
-        for (Map.Entry<Name, Body> element : here.entrySet()) {
-            Body other = there.get(element.getKey());
+        for (Map.Entry<Name, Body> element : atSource.entrySet()) {
+            Body other = atTarget.get(element.getKey());
             if (element.getValue().equals(other)) {
                 continue;
             }
@@ -71,8 +71,8 @@ final class Sample implements Elements {
             }
         }
         long extra = 0;
-        for (Name name : there.keySet()) {
-            if (!here.containsKey(name)) {
+        for (Name name : atTarget.keySet()) {
+            if (!atSource.containsKey(name)) {
                 extra++;
                 first = Math.min(first, name.low());
             }

@@ -76,7 +76,7 @@ final class Side implements AutoCloseable {
         } catch (TopologyException e) {
             if (deployment.mode() == Deployment.Mode.STANDALONE && e.kind() == TopologyException.Kind.NO_PRIMARY) {
                 Side replica = new Side(name, deployment, clock, client, null);
-                if (replica.answers()) {
+                if (replica.isReachable()) {
                     return replica;
                 }
             }
@@ -85,7 +85,7 @@ final class Side implements AutoCloseable {
         }
     }
 
-    private boolean answers() throws InterruptedException {
+    private boolean isReachable() throws InterruptedException {
         try {
             node(deployment.seeds().get(0), 0);
             return true;
@@ -195,8 +195,8 @@ final class Side implements AutoCloseable {
     }
 
     /** Translates an address that a server announced into one that this process can reach. */
-    NodeAddress translated(NodeAddress told) {
-        NodeAddress reached = deployment.addressTranslation().apply(told);
+    NodeAddress translated(NodeAddress announced) {
+        NodeAddress reached = deployment.addressTranslation().apply(announced);
         return watcher == null ? reached : watcher.known(reached);
     }
 
@@ -229,7 +229,7 @@ final class Side implements AutoCloseable {
     }
 
     /** Closes the connections to one database. */
-    void leave(int database) {
+    void disconnect(int database) {
         synchronized (nodes) {
             nodes.entrySet().removeIf(entry -> {
                 boolean left = entry.getKey().database() == database;

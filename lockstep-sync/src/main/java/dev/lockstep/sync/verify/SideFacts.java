@@ -78,7 +78,7 @@ final class SideFacts {
     }
 
     /** Whether every server counts what is added to and read from streams. */
-    boolean countStreams() throws InterruptedException {
+    boolean haveStreamCounters() throws InterruptedException {
         boolean all = true;
         for (String shard : side.shards()) {
             all &= ask(shard, List::of, "INFO").traits().streamCounters();
@@ -155,13 +155,13 @@ final class SideFacts {
     }
 
     /** Asks the primary of a shard, with retries. Returns the connection that answered. */
-    private ReadConnection ask(String shard, Supplier<List<ReadCommand>> asks, String command)
+    private ReadConnection ask(String shard, Supplier<List<ReadCommand>> commands, String command)
             throws InterruptedException {
         Retries retries = new Retries(side);
         while (true) {
             try {
                 ReadConnection node = side.primary(shard, 0);
-                List<ReadCommand> asked = asks.get();
+                List<ReadCommand> asked = commands.get();
                 node.ask(asked);
                 for (ReadCommand ask : asked) {
                     if (ask.refusal() != null && !ask.isOptional()) {

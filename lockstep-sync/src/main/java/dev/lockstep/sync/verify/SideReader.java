@@ -57,7 +57,7 @@ final class SideReader {
         }
 
         /** Restarts with a new reading, which late replies cannot reach. */
-        void again(@Nullable Redirect to) {
+        void restart(@Nullable Redirect to) {
             reading = reading.fresh();
             redirect = to;
         }
@@ -120,18 +120,18 @@ final class SideReader {
     private void finish(List<Pending> left) throws InterruptedException {
         Retries retries = new Retries(side);
         while (!left.isEmpty()) {
-            String trouble = round(left);
-            if (trouble == null) {
+            String failure = round(left);
+            if (failure == null) {
                 retries.worked();
             } else {
-                retries.failed(trouble);
+                retries.failed(failure);
             }
         }
     }
 
     /** Advances the keys by one batch of commands. Returns a failure as text; null if there was none. */
     private @Nullable String round(List<Pending> left) throws InterruptedException {
-        String trouble = null;
+        String failure = null;
         Map<NodeAddress, List<Pending>> batches = new LinkedHashMap<>();
         long bytes = 0;
         for (Pending pending : left) {
@@ -145,25 +145,25 @@ final class SideReader {
                 NodeAddress at = named == null ? side.route(pending.reading.key()) : side.translated(named);
                 batches.computeIfAbsent(at, unused -> new ArrayList<>()).add(pending);
             } catch (RedisException e) {
-                trouble = e.getMessage();
+                failure = e.getMessage();
             }
         }
         List<Pending> finished = new ArrayList<>();
         for (Map.Entry<NodeAddress, List<Pending>> batch : batches.entrySet()) {
-            String what = send(batch.getKey(), batch.getValue(), finished);
-            trouble = what == null ? trouble : what;
+            String problem = send(batch.getKey(), batch.getValue(), finished);
+            failure = problem == null ? failure : problem;
         }
         if (!finished.isEmpty()) {
             left.removeAll(new HashSet<>(finished));
         }
-        return trouble;
+        return failure;
     }
 
     private @Nullable String send(NodeAddress address, List<Pending> batch, List<Pending> finished)
             throws InterruptedException {
         Clock before = new Clock();
         Clock after = new Clock();
-        List<ReadCommand> asks = new ArrayList<>();
+        List<ReadCommand> commands = new ArrayList<>();
         List<Pending> timed = new ArrayList<>();
         try {
             ReadConnection node = side.node(address, database);
@@ -174,7 +174,7 @@ final class SideReader {
                     own.streamCounters() && streamCounters,
                     own.readCounts(),
                     own.functions());
-            asks.add(before.ask());
+            commands.add(before.ask());
             for (Pending pending : batch) {
                 boolean first = pending.reading.wantsClock();
                 pending.asked = pending.reading.next(traits);
@@ -188,45 +188,45 @@ final class SideReader {
                 boolean asking = pending.redirect != null && pending.redirect.asking();
                 for (ReadCommand ask : pending.asked) {
                     if (asking) {
-                        asks.add(ReadCommand.of((text, depth, index) -> {}, "ASKING"));
+                        commands.add(ReadCommand.of((text, depth, index) -> {}, "ASKING"));
                     }
-                    asks.add(ask);
+                    commands.add(ask);
                 }
             }
             if (!timed.isEmpty()) {
-                asks.add(after.ask());
+                commands.add(after.ask());
             } else {
-                asks.remove(0);
+                commands.remove(0);
             }
-            if (!asks.isEmpty()) {
-                node.ask(asks);
+            if (!commands.isEmpty()) {
+                node.ask(commands);
             }
         } catch (RedisException e) {
             side.suspect(address, "it could not be read");
             for (Pending pending : batch) {
                 if (!finished.contains(pending)) {
-                    pending.again(null);
+                    pending.restart(null);
                 }
             }
             return e.getMessage();
         }
         timed.forEach(pending -> pending.reading.clock(before.millis, after.millis));
-        String trouble = null;
+        String failure = null;
         for (Pending pending : batch) {
-            String what = judge(address, pending, finished);
-            trouble = what == null ? trouble : what;
+            String problem = handleRefusals(address, pending, finished);
+            failure = problem == null ? failure : problem;
         }
-        return trouble;
+        return failure;
     }
 
     /** Handles the error replies to one key's commands. Returns a failure as text; null if there was none. */
-    private @Nullable String judge(NodeAddress address, Pending pending, List<Pending> finished) {
+    private @Nullable String handleRefusals(NodeAddress address, Pending pending, List<Pending> finished) {
         String refusal = null;
         String command = "";
         for (ReadCommand ask : pending.asked) {
-            String what = ask.refusal();
-            if (what != null && (!ask.isOptional() || ErrorCode.of(what).isPassingForReads())) {
-                refusal = what;
+            String problem = ask.refusal();
+            if (problem != null && (!ask.isOptional() || ErrorCode.of(problem).isPassingForReads())) {
+                refusal = problem;
                 command = ask.commandName();
                 break;
             }
@@ -238,11 +238,11 @@ final class SideReader {
         Redirect redirect = Redirect.of(refusal, address);
         if (redirect != null) {
             side.suspect(address, "it redirects to another server");
-            pending.again(redirect);
+            pending.restart(redirect);
             return refusal;
         }
         if (hasChanged(refusal)) {
-            pending.again(pending.redirect);
+            pending.restart(pending.redirect);
             if (++pending.restarts > MOST_RESTARTS) {
                 finished.add(pending);
             }
@@ -250,7 +250,7 @@ final class SideReader {
         }
         if (ErrorCode.of(refusal).isPassingForReads()) {
             side.suspect(address, "it answers " + refusal);
-            pending.again(null);
+            pending.restart(null);
             return address + " answers " + refusal;
         }
         String next = ErrorCode.of(refusal) == ErrorCode.NOPERM
@@ -276,8 +276,8 @@ final class SideReader {
         }
 
         private void take(@Nullable ByteBuffer text, int depth, int index) {
-            long told = Long.parseLong(ReadConnection.text(text));
-            millis = index == 0 ? told * MICROS_PER_MILLI : millis + told / MICROS_PER_MILLI;
+            long number = Long.parseLong(ReadConnection.text(text));
+            millis = index == 0 ? number * MICROS_PER_MILLI : millis + number / MICROS_PER_MILLI;
         }
     }
 }

@@ -53,7 +53,7 @@ final class SortedSetContent implements Content {
     }
 
     @Override
-    public long told() {
+    public long elementsRead() {
         return at;
     }
 

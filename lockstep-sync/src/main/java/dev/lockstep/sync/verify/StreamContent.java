@@ -13,12 +13,13 @@ import org.jspecify.annotations.Nullable;
 /** Reads a stream: its metadata, entries, groups, consumers and pending entries, but no idle times. */
 final class StreamContent implements Content {
 
-    static final List<String> MARKS = List.of("last-generated-id", "max-deleted-entry-id", "entries-added");
+    static final List<String> HEADER_FIELDS = List.of("last-generated-id", "max-deleted-entry-id", "entries-added");
 
-    private static final Set<String> OLD_MARKS = Set.of("last-generated-id");
+    private static final Set<String> HEADER_FIELDS_BEFORE_7 = Set.of("last-generated-id");
     private static final int PENDING_PAGE = 1_000;
-    /** In a target that has no XNACK, this consumer stands for none. */
-    private static final ByteBuffer HEIR = ByteBuffer.wrap(Loss.HEIR.getBytes(StandardCharsets.US_ASCII));
+    /** A target without XNACK gives released entries to this consumer. It is compared as if they had no consumer. */
+    private static final ByteBuffer STAND_IN_CONSUMER =
+            ByteBuffer.wrap(Loss.STAND_IN_CONSUMER.getBytes(StandardCharsets.US_ASCII));
 
     private final byte[] key;
     private final ServerTraits server;
@@ -26,7 +27,7 @@ final class StreamContent implements Content {
     private final ElementHasher hasher;
 
     private boolean begun;
-    private long told;
+    private long elementsRead;
     private String from = "-";
     private boolean more = true;
     private final Deque<Group> groups = new ArrayDeque<>();
@@ -44,7 +45,10 @@ final class StreamContent implements Content {
             begun = true;
             return List.of(
                     ReadCommand.of(
-                            new Marks(server.streamCounters() ? Set.copyOf(MARKS) : OLD_MARKS), "XINFO", "STREAM", key),
+                            new Header(server.streamCounters() ? Set.copyOf(HEADER_FIELDS) : HEADER_FIELDS_BEFORE_7),
+                            "XINFO",
+                            "STREAM",
+                            key),
                     ReadCommand.of(new Groups(), "XINFO", "GROUPS", key),
                     entries());
         }
@@ -52,9 +56,9 @@ final class StreamContent implements Content {
             return List.of(entries());
         }
         while (!groups.isEmpty()) {
-            List<ReadCommand> asks = groups.peek().next();
-            if (!asks.isEmpty()) {
-                return asks;
+            List<ReadCommand> commands = groups.peek().next();
+            if (!commands.isEmpty()) {
+                return commands;
             }
             groups.poll();
         }
@@ -68,8 +72,8 @@ final class StreamContent implements Content {
     }
 
     @Override
-    public long told() {
-        return told;
+    public long elementsRead() {
+        return elementsRead;
     }
 
     @Override
@@ -102,19 +106,19 @@ final class StreamContent implements Content {
         public void end(int depth, int index) {
             if (depth == 1) {
                 hasher.end(Part.VALUE);
-                told++;
+                elementsRead++;
                 more = index + 1 == page;
             }
         }
     }
 
     /** The reply to XINFO STREAM: names and values in turn. */
-    private final class Marks implements StreamedReply.Tokens {
+    private final class Header implements StreamedReply.Tokens {
 
         private final Set<String> wanted;
         private String name = "";
 
-        Marks(Set<String> wanted) {
+        Header(Set<String> wanted) {
 
             this.wanted = wanted;
         }
@@ -198,16 +202,16 @@ final class StreamContent implements Content {
         }
 
         List<ReadCommand> next() {
-            List<ReadCommand> asks = new ArrayList<>();
+            List<ReadCommand> commands = new ArrayList<>();
             if (!begun) {
                 begun = true;
-                asks.add(ReadCommand.of(new Consumers(name), "XINFO", "CONSUMERS", key, name));
+                commands.add(ReadCommand.of(new Consumers(name), "XINFO", "CONSUMERS", key, name));
             }
             if (morePending) {
                 morePending = false;
-                asks.add(ReadCommand.of(new Pending(this), "XPENDING", key, name, after, "+", PENDING_PAGE));
+                commands.add(ReadCommand.of(new Pending(this), "XPENDING", key, name, after, "+", PENDING_PAGE));
             }
-            return asks;
+            return commands;
         }
     }
 
@@ -223,7 +227,7 @@ final class StreamContent implements Content {
         public void text(@Nullable ByteBuffer bytes, int depth, int index) {
             if (index % 2 == 0) {
                 field = ReadConnection.text(bytes);
-            } else if (field.equals("name") && bytes != null && !bytes.equals(HEIR)) {
+            } else if (field.equals("name") && bytes != null && !bytes.equals(STAND_IN_CONSUMER)) {
                 hasher.name(ByteBuffer.wrap(group)).name(bytes).end(Part.CONSUMER);
             }
         }
@@ -253,7 +257,7 @@ final class StreamContent implements Content {
                 group.after = "(" + ReadConnection.text(bytes);
                 id = copy(bytes);
             } else {
-                owner = bytes.equals(HEIR) ? new byte[0] : copy(bytes);
+                owner = bytes.equals(STAND_IN_CONSUMER) ? new byte[0] : copy(bytes);
             }
         }
 

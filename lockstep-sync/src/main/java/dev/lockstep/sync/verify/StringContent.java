@@ -37,7 +37,7 @@ final class StringContent implements Content {
     }
 
     @Override
-    public long told() {
+    public long elementsRead() {
         return at;
     }
 

@@ -29,9 +29,9 @@ final class Suspect {
     private final byte[] key;
     private final long patience;
     private long since;
-    private long stillSince;
+    private long unchangedSince;
     private long pause = FIRST_PAUSE;
-    private long nextLook;
+    private long nextReading;
     private @Nullable KeyState source;
     private @Nullable KeyState target;
     private Set<Difference.Kind> kinds = Set.of();
@@ -40,7 +40,7 @@ final class Suspect {
     Suspect(byte[] key, long patience, long now) {
         this.key = key;
         this.patience = patience;
-        this.nextLook = now;
+        this.nextReading = now;
     }
 
     byte[] key() {
@@ -48,8 +48,8 @@ final class Suspect {
     }
 
     /** When the next reading is due, by the clock of {@code now}. */
-    long nextLook() {
-        return nextLook;
+    long nextReading() {
+        return nextReading;
     }
 
     /** How the sides differed at the last reading. */
@@ -57,7 +57,7 @@ final class Suspect {
         return kinds;
     }
 
-    /** How both sides were at the last look; source first. */
+    /** The states at the last reading: that of the source, then that of the target. */
     Map.Entry<KeyState, KeyState> states() {
         if (source == null || target == null) {
             throw new IllegalStateException("It was not looked at yet");
@@ -75,30 +75,30 @@ final class Suspect {
         if (source == null) {
             since = now;
         }
-        boolean still = source != null && target != null && sourceNow.sameAs(source) && targetNow.sameAs(target);
+        boolean unchanged = source != null && target != null && sourceNow.sameAs(source) && targetNow.sameAs(target);
         source = sourceNow;
         target = targetNow;
         kinds = KeyState.differences(sourceNow, targetNow);
         if (kinds.isEmpty() && sourceNow.steady() && targetNow.steady()) {
             return Verdict.EQUAL;
         }
-        if (!still) {
-            stillSince = now;
+        if (!unchanged) {
+            unchangedSince = now;
             if (now - since >= patience) {
                 return Verdict.UNSETTLED;
             }
         }
-        long enough = stillSince + patience / SHARE_OF_PATIENCE;
-        if (still && began >= enough) {
-            return isBeyondUs() ? Verdict.UNSETTLED : Verdict.DIFFERENT;
+        long enough = unchangedSince + patience / SHARE_OF_PATIENCE;
+        if (unchanged && began >= enough) {
+            return differsOnlyInDump() ? Verdict.UNSETTLED : Verdict.DIFFERENT;
         }
-        nextLook = Math.min(now + pause, Math.max(now, enough));
+        nextReading = Math.min(now + pause, Math.max(now, enough));
         pause = Math.min(2 * pause, LONGEST_PAUSE);
         return Verdict.AGAIN;
     }
 
-    /** Whether only serialised forms differ, which does not say that the values do. */
-    boolean isBeyondUs() {
+    /** Whether only the DUMP payloads of an unknown type differ. The values may still be equal. */
+    boolean differsOnlyInDump() {
         return source != null && kinds.equals(Set.of(Difference.Kind.VALUE)) && !UNDERSTOOD.contains(source.type());
     }
 }

@@ -35,7 +35,7 @@ final class SuspectJudge {
     private final LongSupplier clock;
     private final Judgements judgements;
 
-    private final PriorityQueue<Suspect> waiting = new PriorityQueue<>(Comparator.comparingLong(Suspect::nextLook));
+    private final PriorityQueue<Suspect> waiting = new PriorityQueue<>(Comparator.comparingLong(Suspect::nextReading));
     /** The keys that are open, or were not found equal. A scan may return a key twice. */
     private final Set<ByteBuffer> known = new HashSet<>();
 
@@ -84,7 +84,7 @@ final class SuspectJudge {
             long now = clock.getAsLong();
             List<Suspect> due = new ArrayList<>();
             for (Suspect next = waiting.peek();
-                    next != null && next.nextLook() <= now && due.size() < BATCH;
+                    next != null && next.nextReading() <= now && due.size() < BATCH;
                     next = waiting.peek()) {
                 due.add(next);
                 waiting.remove();
@@ -93,7 +93,7 @@ final class SuspectJudge {
                 return due;
             }
             Suspect next = waiting.peek();
-            long millis = next == null ? LONGEST_WAIT_MILLIS : 1 + (next.nextLook() - now) / MILLI;
+            long millis = next == null ? LONGEST_WAIT_MILLIS : 1 + (next.nextReading() - now) / MILLI;
             wait(Math.min(millis, LONGEST_WAIT_MILLIS));
         }
         return null;

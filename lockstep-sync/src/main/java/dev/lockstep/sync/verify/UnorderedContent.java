@@ -20,7 +20,7 @@ final class UnorderedContent implements Content {
 
     private Object cursor = "0";
     private boolean more = true;
-    private long told;
+    private long elementsRead;
     private boolean fieldsExpire;
     private List<byte[]> names = new ArrayList<>();
 
@@ -67,7 +67,7 @@ final class UnorderedContent implements Content {
             hasher.body(bytes).end(Part.VALUE);
             return;
         }
-        told++;
+        elementsRead++;
         hasher.name(bytes);
         if (!hash) {
             hasher.end(Part.VALUE);
@@ -108,13 +108,13 @@ final class UnorderedContent implements Content {
     }
 
     @Override
-    public boolean isDoubtful() {
-        return !size.isSmall() && (told > size.elements() || fieldsExpire);
+    public boolean mayHaveDuplicates() {
+        return !size.isSmall() && (elementsRead > size.elements() || fieldsExpire);
     }
 
     @Override
-    public long told() {
-        return told;
+    public long elementsRead() {
+        return elementsRead;
     }
 
     @Override

@@ -254,7 +254,7 @@ public final class Verify {
         }
     }
 
-    /** The databases that the URIs name, if they name others than 0. */
+    /** The databases that the URIs name; empty if both name 0. */
     private List<DatabasePair> databasesOfUris() {
         return source.database() == 0 && target.database() == 0
                 ? List.of()

@@ -106,34 +106,34 @@ final class VerifyRun implements AutoCloseable {
      * @param postponed null to judge each key that seems to differ
      */
     void compareAll(List<DatabasePair> named, @Nullable Postponed postponed) throws InterruptedException {
-        SideFacts here = new SideFacts(source);
-        SideFacts there = new SideFacts(target);
-        checkApart(named, here, there);
-        Map<Integer, Long> keysHere = here.keysByDatabase();
-        Map<Integer, Long> keysThere = there.keysByDatabase();
-        for (DatabasePair pair : pairs(named, keysHere, keysThere)) {
+        SideFacts atSource = new SideFacts(source);
+        SideFacts atTarget = new SideFacts(target);
+        requireTwoDeployments(named, atSource, atTarget);
+        Map<Integer, Long> sourceKeys = atSource.keysByDatabase();
+        Map<Integer, Long> targetKeys = atTarget.keysByDatabase();
+        for (DatabasePair pair : pairs(named, sourceKeys, targetKeys)) {
             compare(
                     pair,
-                    new Both<>(keysHere.getOrDefault(pair.source(), 0L), keysThere.getOrDefault(pair.target(), 0L)),
+                    new Both<>(sourceKeys.getOrDefault(pair.source(), 0L), targetKeys.getOrDefault(pair.target(), 0L)),
                     postponed);
             if (postponed == null) {
-                source.leave(pair.source());
-                target.leave(pair.target());
+                source.disconnect(pair.source());
+                target.disconnect(pair.target());
             }
         }
     }
 
-    /** Those of the keys that are not alike on both sides just now. Any thread may call it. */
-    List<byte[]> unlike(int database, List<byte[]> names) throws InterruptedException {
+    /** Those of the keys that differ between the sides at this moment. Any thread may call it. */
+    List<byte[]> unequal(int database, List<byte[]> names) throws InterruptedException {
         BothSides sides = sides(pair(database));
-        List<byte[]> unlike = new ArrayList<>();
+        List<byte[]> unequal = new ArrayList<>();
         for (int from = 0; from < names.size(); from += BATCH) {
-            unlike.addAll(unlike(sides, names.subList(from, Math.min(names.size(), from + BATCH))));
+            unequal.addAll(unequal(sides, names.subList(from, Math.min(names.size(), from + BATCH))));
         }
-        return unlike;
+        return unequal;
     }
 
-    private static List<byte[]> unlike(BothSides sides, List<byte[]> names) throws InterruptedException {
+    private static List<byte[]> unequal(BothSides sides, List<byte[]> names) throws InterruptedException {
         List<Both<KeyState>> states = sides.states(names);
         return IntStream.range(0, names.size())
                 .filter(i -> isSuspect(states.get(i)))
@@ -147,7 +147,7 @@ final class VerifyRun implements AutoCloseable {
             return;
         }
         DatabasePair pair = pair(database);
-        SuspectJudge judge = judge(pair, sides(pair), patience);
+        SuspectJudge judge = newJudge(pair, sides(pair), patience);
         Future<?> settling = start(judge);
         Future<?> adding = inBackground(() -> {
             for (byte[] name : names) {
@@ -156,21 +156,21 @@ final class VerifyRun implements AutoCloseable {
             judge.complete();
             return true;
         });
-        await(settling, adding, now(VerifyProgress.Phase.SETTLE, pair, 0, judge));
-        await(settling, settling, now(VerifyProgress.Phase.SETTLE, pair, 0, judge));
+        await(settling, adding, progress(VerifyProgress.Phase.SETTLE, pair, 0, judge));
+        await(settling, settling, progress(VerifyProgress.Phase.SETTLE, pair, 0, judge));
     }
 
     /** What differs between the functions of both sides. Any thread may call it. */
     List<String> functions() throws InterruptedException {
-        Map<String, Map<String, String>> here = new SideFacts(source).functions();
-        Map<String, Map<String, String>> there = new SideFacts(target).functions();
+        Map<String, Map<String, String>> atSource = new SideFacts(source).functions();
+        Map<String, Map<String, String>> atTarget = new SideFacts(target).functions();
         if (settings.shared()) {
-            there.values()
+            atTarget.values()
                     .forEach(libraries -> libraries
                             .keySet()
-                            .removeIf(name -> here.values().stream().noneMatch(own -> own.containsKey(name))));
+                            .removeIf(name -> atSource.values().stream().noneMatch(own -> own.containsKey(name))));
         }
-        return SideFacts.differences(here, there);
+        return SideFacts.differences(atSource, atTarget);
     }
 
     VerifyResult result(List<String> functions) {
@@ -206,14 +206,14 @@ final class VerifyRun implements AutoCloseable {
     private BothSides sides(DatabasePair pair) throws InterruptedException {
         BothSides known = readers.get(pair);
         if (known == null) {
-            SideFacts here = new SideFacts(source);
-            SideFacts there = new SideFacts(target);
-            boolean streamCounters = here.countStreams() && there.countStreams();
-            here.lookForDatabase(pair.source());
-            there.lookForDatabase(pair.target());
+            SideFacts atSource = new SideFacts(source);
+            SideFacts atTarget = new SideFacts(target);
+            boolean streamCounters = atSource.haveStreamCounters() && atTarget.haveStreamCounters();
+            atSource.lookForDatabase(pair.source());
+            atTarget.lookForDatabase(pair.target());
             List<SideReader> merged = new ArrayList<>();
             for (int other : merged(pair)) {
-                here.lookForDatabase(other);
+                atSource.lookForDatabase(other);
                 merged.add(new SideReader(source, other, streamCounters, settings.fieldExpiry(), hashKey));
             }
             known = new BothSides(
@@ -227,7 +227,7 @@ final class VerifyRun implements AutoCloseable {
         return known;
     }
 
-    private SuspectJudge judge(DatabasePair pair, BothSides sides, Duration patience) {
+    private SuspectJudge newJudge(DatabasePair pair, BothSides sides, Duration patience) {
         Explanation explanation = new Explanation(sides);
         return new SuspectJudge(
                 sides,
@@ -244,23 +244,24 @@ final class VerifyRun implements AutoCloseable {
     }
 
     /** A deployment that is compared with itself is always equal, which would hide a wrong URI. */
-    private void checkApart(List<DatabasePair> named, SideFacts here, SideFacts there) throws InterruptedException {
+    private void requireTwoDeployments(List<DatabasePair> named, SideFacts atSource, SideFacts atTarget)
+            throws InterruptedException {
         boolean sameDatabases = named.stream().allMatch(pair -> pair.source() == pair.target());
-        if (sameDatabases && !Collections.disjoint(here.processes(), there.processes())) {
+        if (sameDatabases && !Collections.disjoint(atSource.processes(), atTarget.processes())) {
             throw new SyncException("The " + source + " and the " + target
                     + " have a server in common; expected two deployments. Check both URIs");
         }
     }
 
     private List<DatabasePair> pairs(
-            List<DatabasePair> named, Map<Integer, Long> keysHere, Map<Integer, Long> keysThere) {
+            List<DatabasePair> named, Map<Integer, Long> sourceKeys, Map<Integer, Long> targetKeys) {
         if (!named.isEmpty()) {
             return named;
         }
         TreeSet<Integer> numbers = new TreeSet<>(settings.databases());
         if (numbers.isEmpty()) {
-            numbers.addAll(keysHere.keySet());
-            keysThere.keySet().forEach(there -> numbers.addAll(settings.sourceDatabases(there)));
+            numbers.addAll(sourceKeys.keySet());
+            targetKeys.keySet().forEach(atTarget -> numbers.addAll(settings.sourceDatabases(atTarget)));
         }
         return numbers.stream().map(this::pair).toList();
     }
@@ -268,24 +269,24 @@ final class VerifyRun implements AutoCloseable {
     private void compare(DatabasePair pair, Both<Long> totals, @Nullable Postponed postponed)
             throws InterruptedException {
         BothSides sides = sides(pair);
-        SuspectJudge judge = judge(pair, sides, settings.patience());
+        SuspectJudge judge = newJudge(pair, sides, settings.patience());
         Future<?> settling = start(judge);
         KeyScan ofSource = new KeyScan(source, pair.source(), settings.filter(), settings.patience(), rate, threads);
-        doubt(
+        noteOverlooked(
                 "source",
                 await(
                         settling,
                         threads.submit(() -> ofSource.run(page -> {
-                            suspect(pair, unlike(sides, page), judge, postponed);
+                            suspect(pair, unequal(sides, page), judge, postponed);
                             keys.addAndGet(page.size());
                         })),
-                        now(VerifyProgress.Phase.COMPARE, pair, totals.source(), judge)));
+                        progress(VerifyProgress.Phase.COMPARE, pair, totals.source(), judge)));
         compared += keys.getAndSet(0);
         if (searched.add(pair.target())) {
             // The patterns are for the source's names.
             KeyFilter filter = settings.map().renames() ? KeyFilter.ALL : settings.filter();
             KeyScan ofTarget = new KeyScan(target, pair.target(), filter, settings.patience(), rate, threads);
-            doubt(
+            noteOverlooked(
                     "target",
                     await(
                             settling,
@@ -296,11 +297,11 @@ final class VerifyRun implements AutoCloseable {
                                 suspect(pair, sides.missingAtSource(names), judge, postponed);
                                 keys.addAndGet(page.size());
                             })),
-                            now(VerifyProgress.Phase.EXTRA, pair, totals.target(), judge)));
+                            progress(VerifyProgress.Phase.EXTRA, pair, totals.target(), judge)));
         }
         keys.set(0);
         judge.complete();
-        await(settling, settling, now(VerifyProgress.Phase.SETTLE, pair, 0, judge));
+        await(settling, settling, progress(VerifyProgress.Phase.SETTLE, pair, 0, judge));
     }
 
     private static void suspect(
@@ -321,17 +322,18 @@ final class VerifyRun implements AutoCloseable {
                 || !KeyState.differences(states.source(), states.target()).isEmpty();
     }
 
-    private Supplier<VerifyProgress> now(
+    private Supplier<VerifyProgress> progress(
             VerifyProgress.Phase phase, DatabasePair pair, long total, SuspectJudge judge) {
         return () -> new VerifyProgress(
                 phase, pair.source(), keys.get(), total, differing.get(), unsettled.get(), judge.open(), elapsed());
     }
 
     /** Waits for the work, and reports the progress meanwhile. A failure of the judge ends the wait too. */
-    private <T> T await(Future<?> settling, Future<T> work, Supplier<VerifyProgress> now) throws InterruptedException {
+    private <T> T await(Future<?> settling, Future<T> work, Supplier<VerifyProgress> progress)
+            throws InterruptedException {
         try {
             while (true) {
-                listener.onProgress(now.get());
+                listener.onProgress(progress.get());
                 try {
                     return work.get(TICK_MILLIS, TimeUnit.MILLISECONDS);
                 } catch (TimeoutException goesOn) {
@@ -345,7 +347,7 @@ final class VerifyRun implements AutoCloseable {
         }
     }
 
-    private void doubt(String side, @Nullable BitSet overlooked) {
+    private void noteOverlooked(String side, @Nullable BitSet overlooked) {
         if (overlooked != null && !overlooked.isEmpty()) {
             doubts.add("slots of the " + side + " were changing their owners to the end, so keys in them may have been"
                     + " overlooked: " + KeyScan.text(overlooked));
@@ -361,13 +363,13 @@ final class VerifyRun implements AutoCloseable {
             list.add(new Difference(
                     pair.source(),
                     KeyText.of(suspect.key()),
-                    differs ? explanation.of(suspect) : doubtsAbout(suspect)));
+                    differs ? explanation.of(suspect) : whyUnsettled(suspect)));
         }
     }
 
-    private static List<Finding> doubtsAbout(Suspect suspect) {
+    private static List<Finding> whyUnsettled(Suspect suspect) {
         KeyState source = suspect.states().getKey();
-        if (suspect.isBeyondUs()) {
+        if (suspect.differsOnlyInDump()) {
             return List.of(new Finding(
                     Kind.VALUE,
                     "type " + source.type()

@@ -88,11 +88,11 @@ class SuspectTest {
     @Test
     void pausesGrowAndEndWhenItIsStillForLongEnough() {
         at(0, 1, 2);
-        assertThat(suspect.nextLook()).isEqualTo(SECOND / 20);
+        assertThat(suspect.nextReading()).isEqualTo(SECOND / 20);
         at(0.05, 1, 2);
-        assertThat(suspect.nextLook()).isEqualTo(3 * SECOND / 20);
+        assertThat(suspect.nextReading()).isEqualTo(3 * SECOND / 20);
         at(1.9, 1, 2);
-        assertThat(suspect.nextLook()).isEqualTo(2 * SECOND);
+        assertThat(suspect.nextReading()).isEqualTo(2 * SECOND);
     }
 
     @Test

@@ -104,14 +104,14 @@ public final class EffectDecision {
         for (int i = 1; i < keys.length; i++) {
             together &= target.slot(plain, keys[i]) == slot;
         }
-        if (command == ReplicatedCommand.SORT && target.sharded() && looksElsewhere(plain)) {
+        if (command == ReplicatedCommand.SORT && target.sharded() && readsUnnamedKeys(plain)) {
             return new Effect.Refused(
                     "SORT with BY or GET reads keys that it does not name, and a sharded target does not"
                             + " do that. Start a new full copy. If the source uses this command again, choose a"
                             + " target that is not sharded");
         }
         if (!together) {
-            return overSlots(command, plain, keys, target);
+            return acrossSlots(command, plain, keys, target);
         }
         SlotCommand one = new SlotCommand(command, plain, slot);
         int other = otherDatabase(command, plain);
@@ -162,7 +162,7 @@ public final class EffectDecision {
     }
 
     /** Whether a SORT reads keys that it does not name. */
-    static boolean looksElsewhere(CommandWords sort) {
+    static boolean readsUnnamedKeys(CommandWords sort) {
         for (int i = 2; i < sort.count(); i++) {
             if (sort.is(i, "LIMIT")) {
                 i += 2;
@@ -177,24 +177,24 @@ public final class EffectDecision {
         return false;
     }
 
-    private static Effect overSlots(ReplicatedCommand command, CommandWords plain, int[] keys, TargetShape target) {
+    private static Effect acrossSlots(ReplicatedCommand command, CommandWords plain, int[] keys, TargetShape target) {
         return switch (command.span()) {
             case INDEPENDENT -> split(command, plain, keys, target);
             case RELOCATED -> relocation(plain, keys, target, false);
             case DUPLICATED ->
                 otherDatabase(command, plain) < 0
                         ? relocation(plain, keys, target, true)
-                        : refusedOverSlots(command.words() + " to another database");
+                        : refusedAcrossSlots(command.words() + " to another database");
             case TRANSFERRED ->
                 command.movesSeveral()
                         ? new Effect.Unknown(plain, command.words() + " has keys in several slots of the target")
                         : new Effect.Transfer(plain, target.slot(plain, keys[0]), target.slot(plain, keys[1]));
             case COMPUTED -> computation(command, plain, keys, target);
-            case ONE_SLOT -> refusedOverSlots(command.words());
+            case ONE_SLOT -> refusedAcrossSlots(command.words());
         };
     }
 
-    private static Effect refusedOverSlots(String what) {
+    private static Effect refusedAcrossSlots(String what) {
         return new Effect.Refused(
                 what + " has keys in several slots of the target. Start a new full copy. If the source uses this"
                         + " command again, choose a target that is not sharded");
@@ -227,8 +227,8 @@ public final class EffectDecision {
                     .add(key);
         }
         List<SlotCommand> commands = new ArrayList<>();
-        bySlot.forEach(
-                (slot, its) -> commands.add(new SlotCommand(command, CommandPart.of(command, plain, keys, its), slot)));
+        bySlot.forEach((slot, slotKeys) ->
+                commands.add(new SlotCommand(command, CommandPart.of(command, plain, keys, slotKeys), slot)));
         return new Effect.Split(List.copyOf(commands));
     }
 

@@ -26,12 +26,12 @@ public final class Overlap {
                 byte[] first = mine.map().name(one);
                 byte[] second = theirs.map().name(two);
                 byte[] both = first.length > second.length ? first : second;
-                byte[] here = leadingTo(both, one, mine);
-                byte[] there = leadingTo(both, two, theirs);
-                if (here != null && there != null) {
+                byte[] inMine = leadingTo(both, one, mine);
+                byte[] inTheirs = leadingTo(both, two, theirs);
+                if (inMine != null && inTheirs != null) {
                     return "a key "
-                            + example(here, mine.sourceDatabases(database).get(0)) + " of this source and a key "
-                            + example(there, theirs.sourceDatabases(database).get(0))
+                            + example(inMine, mine.sourceDatabases(database).get(0)) + " of this source and a key "
+                            + example(inTheirs, theirs.sourceDatabases(database).get(0))
                             + " of that source would both become " + example(both, database);
                 }
             }
@@ -59,7 +59,7 @@ public final class Overlap {
                 .orElse(-1);
     }
 
-    /** Each selected key of the source has one of these beginnings that is mapped by the same prefix as the key. */
+    /** Beginnings of the selected keys. Each key begins with one of them to which the same prefix mapping applies as to the key. */
     private static List<byte[]> beginnings(Selection selection) {
         List<Glob> patterns = selection.keys().include();
         List<byte[]> beginnings = new ArrayList<>();

@@ -305,7 +305,7 @@ public enum ReplicatedCommand {
         return sentInstead;
     }
 
-    /** Whether it moves several elements. Which ones, only a server that has both keys can tell. */
+    /** Whether it moves several elements. Only a server that has both keys knows which ones. */
     boolean movesSeveral() {
         return this == LMOVEM || this == ZMOVE || this == ZMOVEMEMBER;
     }

@@ -96,7 +96,7 @@ public record Selection(
         return name != null && hasDatabase(database) && takesName(name) && !OwnKeys.has(ByteBuffer.wrap(key));
     }
 
-    /** A copy that shares a database must not bring the unfinished values of the copies into its source: a sibling may have their names. */
+    /** A named copy that shares a database skips the source's own keys of other copies, since another copy into the target may use the same names. */
     private boolean means(byte[] key) {
         return (own.isNamed() && !keys.isAll()) ? keys.takes(key) : keys.means(key);
     }

@@ -169,8 +169,9 @@ public final class SelectionDecision {
         if (!taken.test(command.keys().destination(keys))) {
             return NOTHING;
         }
-        boolean elsewhere =
-                command == ReplicatedCommand.SORT && !selection.keys().isAll() && EffectDecision.looksElsewhere(words);
+        boolean elsewhere = command == ReplicatedCommand.SORT
+                && !selection.keys().isAll()
+                && EffectDecision.readsUnnamedKeys(words);
         return elsewhere || chosen(keys, taken).size() < keys.length ? unknown(command, words) : Left.of(words);
     }
 

@@ -77,18 +77,18 @@ public final class TargetFit {
                 case HEXPIRE, HEXPIREAT, HPEXPIRE, HPEXPIREAT, HPERSIST, HGETEX, HSETEX ->
                     target.knows(ReplicatedCommand.HPEXPIREAT) ? null : withoutFieldTimes();
                 case SADDEX, SPEXPIREAT, SPERSIST -> target.knows(command) ? null : withoutMemberTimes();
-                case XADD -> added();
+                case XADD -> xadd();
                 case XTRIM -> decided(withoutKeepref(words));
-                // A setting is no ID, and a payload loses it without a word too.
+                // This only sets limits for IDMP and holds no IDs. A payload drops these limits silently too.
                 case XCFGSET -> target.knows(command) ? null : NOTHING;
-                case XIDMPRECORD -> target.knows(command) ? null : losing(Loss.DUPLICATE_IDS, NOTHING);
-                // The key's payload says what becomes of a released entry, as it does in a full copy.
-                case XNACK -> target.knows(command) ? null : losing(Loss.RELEASED_ENTRIES, readAgain());
+                case XIDMPRECORD -> target.knows(command) ? null : ifLossAllowed(Loss.DUPLICATE_IDS, NOTHING);
+                // The key is copied again, so that its released entries are treated as in a full copy.
+                case XNACK -> target.knows(command) ? null : ifLossAllowed(Loss.RELEASED_ENTRIES, readAgain());
                 case XSETID, XGROUP_CREATE, XGROUP_SETID ->
                     isBefore7() ? decided(StreamWords.withoutCounters(command, words)) : null;
-                case ARSET, ARMSET, ARINSERT, ARRING, ARDEL, ARDELRANGE, ARSEEK -> ofType("an array");
-                case PHSET, PHMSET, PHDEL, PHDELPREFIX, PHPATHDEL -> ofType("a path hash");
-                case VADD, VREM, VSETATTR -> ofType("a vector set");
+                case ARSET, ARMSET, ARINSERT, ARRING, ARDEL, ARDELRANGE, ARSEEK -> refusedIfTypeUnknown("an array");
+                case PHSET, PHMSET, PHDEL, PHDELPREFIX, PHPATHDEL -> refusedIfTypeUnknown("a path hash");
+                case VADD, VREM, VSETATTR -> refusedIfTypeUnknown("a vector set");
                 // No client may send these two. Only a payload makes a bitmap; elsewhere a string holds the same bits.
                 case BITCONVERT -> format.knows(BITMAPS) ? readAgain() : NOTHING;
                 case BITROAROP -> format.knows(BITMAPS) ? readAgain() : null;
@@ -104,14 +104,14 @@ public final class TargetFit {
             if (plain.is(0, "HSETEX")) {
                 return untimed("HSET", plain, Loss.FIELD_EXPIRY);
             }
-            return plain.is(0, "HPERSIST") ? NOTHING : losing(Loss.FIELD_EXPIRY, NOTHING);
+            return plain.is(0, "HPERSIST") ? NOTHING : ifLossAllowed(Loss.FIELD_EXPIRY, NOTHING);
         }
 
         private Effect withoutMemberTimes() {
             if (command == ReplicatedCommand.SADDEX) {
                 return untimed("SADD", PlainForm.of(command, words, database, now), Loss.MEMBER_EXPIRY);
             }
-            return command == ReplicatedCommand.SPERSIST ? NOTHING : losing(Loss.MEMBER_EXPIRY, NOTHING);
+            return command == ReplicatedCommand.SPERSIST ? NOTHING : ifLossAllowed(Loss.MEMBER_EXPIRY, NOTHING);
         }
 
         /** The elements of an HSETEX or SADDEX, without their time. */
@@ -120,16 +120,16 @@ public final class TargetFit {
             int elements = timed ? 6 : plain.is(2, "KEEPTTL") ? 5 : 4;
             CommandWords older =
                     new CommandBuilder(name).add(plain, 1).rest(plain, elements).words();
-            // It keeps its row, which expects no new element: the source may have changed only the time.
+            // SADDEX keeps its ExpectedReply, unlike SADD, since the source may have changed only the time.
             Effect effect = new Effect.OneSlot(new SlotCommand(
                     command == ReplicatedCommand.SADDEX ? command : ReplicatedCommand.HSET,
                     older,
                     target.slot(older, 1)));
-            return timed ? losing(loss, effect) : effect;
+            return timed ? ifLossAllowed(loss, effect) : effect;
         }
 
         /** A server accepts IDMP beside an entry's id only from its primary. So the option never goes to the target. */
-        private Effect added() {
+        private Effect xadd() {
             CommandWords xadd = withoutKeepref(words);
             int named = StreamWords.option(xadd, "IDMP");
             if (named < 0 && StreamWords.option(xadd, "IDMPAUTO") < 0) {
@@ -137,7 +137,7 @@ public final class TargetFit {
             }
             Effect entry = decided(StreamWords.without(xadd, named < 0 ? "IDMPAUTO" : "IDMP"));
             if (!target.knows(ReplicatedCommand.XCFGSET)) {
-                return losing(Loss.DUPLICATE_IDS, entry);
+                return ifLossAllowed(Loss.DUPLICATE_IDS, entry);
             }
             if (named >= 0 && target.knows(ReplicatedCommand.XIDMPRECORD) && entry instanceof Effect.OneSlot one) {
                 CommandWords record = new CommandBuilder("XIDMPRECORD")
@@ -152,7 +152,7 @@ public final class TargetFit {
                                 record,
                                 one.command().slot())));
             }
-            // The ID of IDMPAUTO is a hash that only the key's payload shows.
+            // The server computes the ID of IDMPAUTO, so only the key's payload has it.
             return losses.accept(Loss.DUPLICATE_IDS) ? entry : readAgain();
         }
 
@@ -161,7 +161,7 @@ public final class TargetFit {
             return StreamWords.without(trimming, "KEEPREF");
         }
 
-        private @Nullable Effect ofType(String type) {
+        private @Nullable Effect refusedIfTypeUnknown(String type) {
             return target.knows(command)
                     ? null
                     : new Effect.Refused(
@@ -192,7 +192,7 @@ public final class TargetFit {
             return !format.knows(RdbFormat.REDIS_7);
         }
 
-        private Effect losing(Loss loss, Effect rest) {
+        private Effect ifLossAllowed(Loss loss, Effect rest) {
             return losses.accept(loss) ? rest : new Effect.Refused(AllowedLosses.refusal(command, key(), loss), true);
         }
 

@@ -11,8 +11,8 @@ import java.util.Arrays;
 
 /** Gives the commands of a unit the databases and the names that their keys have at the target. A pure function. */
 public final class UnitMapping {
-    /* All later steps then know only the target's names. What is not selected gets a name that no selection takes, since its own
-     * name may stand for a selected key at the target. */
+    /* All later steps then know only the target's names. A key that is not selected gets a special name that no selection takes,
+     * because its own name might be the mapped name of a selected key. */
 
     private static final CommandWords NOTHING = CommandWords.of("PING");
 
@@ -57,16 +57,18 @@ public final class UnitMapping {
         Arrays.setAll(mapped, words::bytes);
         int other = EffectDecision.otherDatabase(command, words);
         for (int place : places) {
-            int its = other >= 0 && place == 2 ? other : database;
-            mapped[place] =
-                    selection.atTarget(DatabaseKey.of(its, words.bytes(place))).bytes();
+            int keyDatabase = other >= 0 && place == 2 ? other : database;
+            mapped[place] = selection
+                    .atTarget(DatabaseKey.of(keyDatabase, words.bytes(place)))
+                    .bytes();
         }
         if (other >= 0) {
-            int there = selection.databaseAtTarget(other);
-            if (command == ReplicatedCommand.MOVE && there == selection.databaseAtTarget(database)) {
+            int otherAtTarget = selection.databaseAtTarget(other);
+            if (command == ReplicatedCommand.MOVE && otherAtTarget == selection.databaseAtTarget(database)) {
                 return NOTHING;
             }
-            mapped[command == ReplicatedCommand.MOVE ? 2 : placeOfDatabase(words)] = ascii(Integer.toString(there));
+            mapped[command == ReplicatedCommand.MOVE ? 2 : placeOfDatabase(words)] =
+                    ascii(Integer.toString(otherAtTarget));
         }
         if (command == ReplicatedCommand.SORT
                 && selection.takesAtSource(DatabaseKey.of(database, words.bytes(places[places.length - 1])))) {

@@ -53,12 +53,12 @@ public record Staging(boolean sharded, boolean all, BitSet shared, boolean parts
         return new Staging(sharded, all, shared, true);
     }
 
-    /** The same for the keys that the shards are done with. */
+    /** The staging that is left once the files of all shards are loaded. */
     public Staging afterShards() {
         return new Staging(sharded, all, new BitSet(), false);
     }
 
-    /** Whether a copy builds or keeps a value under this name for a moment. */
+    /** Whether this is one of the {@link OwnKeys} under which a copy builds a value, or keeps one during a transaction. */
     public static boolean isPart(byte[] key) {
         return OwnKeys.has(ByteBuffer.wrap(key))
                 && PART.matcher(new String(key, StandardCharsets.ISO_8859_1)).find();

@@ -36,13 +36,13 @@ final class CollectionBody implements Body {
         this.value = value;
         this.as = as;
         PayloadOutput counted = PayloadOutput.counting();
-        read((name, its, expireAt) -> {
+        read((name, valueOrScore, expireAt) -> {
             count++;
             if (expireAt != Elements.NEVER) {
                 earliest = Math.min(earliest, expireAt);
                 latest = Math.max(latest, expireAt);
             }
-            element(counted, name, its, expireAt);
+            element(counted, name, valueOrScore, expireAt);
         });
         head(counted);
         this.length = counted.length();
@@ -56,8 +56,8 @@ final class CollectionBody implements Body {
     private void read(Elements.Receiver receiver) throws IOException, InterruptedException, RetryLaterException {
         Elements.of(
                 value,
-                (name, its, expireAt) -> receiver.element(
-                        name, its, expireAt == Elements.NEVER ? expireAt : times.applyAsLong(expireAt)));
+                (name, valueOrScore, expireAt) -> receiver.element(
+                        name, valueOrScore, expireAt == Elements.NEVER ? expireAt : times.applyAsLong(expireAt)));
     }
 
     private boolean hasTimesOfRedis() {
@@ -77,17 +77,17 @@ final class CollectionBody implements Body {
     @Override
     public void writeTo(PayloadOutput out) throws IOException, InterruptedException, RetryLaterException {
         head(out);
-        read((name, its, expireAt) -> element(out, name, its, expireAt));
+        read((name, valueOrScore, expireAt) -> element(out, name, valueOrScore, expireAt));
     }
 
     private void head(PayloadOutput out) throws InterruptedException, RetryLaterException {
         if (hasTimesOfRedis()) {
-            out.eight(latest == Elements.NEVER ? 0 : earliest);
+            out.int64(latest == Elements.NEVER ? 0 : earliest);
         }
         out.number(count);
     }
 
-    private void element(PayloadOutput out, Piece name, @Nullable Piece its, long expireAt)
+    private void element(PayloadOutput out, Piece name, @Nullable Piece valueOrScore, long expireAt)
             throws IOException, InterruptedException, RetryLaterException {
         if (hasTimesOfRedis() && expireAt == Elements.NEVER) {
             out.number(0);
@@ -95,13 +95,13 @@ final class CollectionBody implements Body {
             out.wideNumber(expireAt - earliest + 1); // so that its length does not depend on the earliest time
         }
         name.writeTo(out);
-        if (its != null && as == RdbType.ZSET) {
-            score(out, its.bytes());
-        } else if (its != null) {
-            its.writeTo(out);
+        if (valueOrScore != null && as == RdbType.ZSET) {
+            score(out, valueOrScore.bytes());
+        } else if (valueOrScore != null) {
+            valueOrScore.writeTo(out);
         }
         if (as == RdbType.HASH_2 || as == RdbType.SET_2) {
-            out.eight(expireAt == Elements.NEVER ? -1 : expireAt);
+            out.int64(expireAt == Elements.NEVER ? -1 : expireAt);
         }
     }
 

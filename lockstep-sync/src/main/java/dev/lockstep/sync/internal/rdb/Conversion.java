@@ -16,7 +16,7 @@ import java.util.stream.Collectors;
  */
 public final class Conversion {
 
-    private static final String UNBLESSED =
+    private static final String BLESS_LEFT_OUT =
             "The source has keys that BLESS protects from eviction, and the target has no"
                     + " such protection. The keys are copied without it";
 
@@ -49,7 +49,7 @@ public final class Conversion {
     static Conversion of(StoredValue value, RdbFormat target, Set<Loss> allowed)
             throws IOException, InterruptedException, RetryLaterException {
         RestoreStamp stamp = RestoreStamp.of(value.type(), target);
-        requireCrossing(stamp);
+        requireAccepted(stamp);
         if (value.marks().metadata() != null && !target.knows(KeyMarks.METADATA_SINCE)) {
             throw new OperatorNeededException(value.type() + " has metadata of a module (byte 243), which only "
                     + KeyMarks.METADATA_SINCE.earliest() + " and later releases of Redis read; the target is "
@@ -76,27 +76,27 @@ public final class Conversion {
     public static void requireType(String name, RdbFormat target) {
         RdbType type = RdbType.newTypeNamed(name);
         if (type != null) {
-            requireCrossing(RestoreStamp.of(type, target));
+            requireAccepted(RestoreStamp.of(type, target));
         }
     }
 
-    private static void requireCrossing(RestoreStamp stamp) {
+    private static void requireAccepted(RestoreStamp stamp) {
         if (!stamp.crosses()) {
             throw new OperatorNeededException(
                     stamp.refusal() + " Leave the key out with --exclude, or choose another target.");
         }
     }
 
-    /** The same value with {@link FieldGrace}; this object if the target gets no times of fields. */
+    /** The same value with provisional expiry times of its fields; this object if the target gets no times of fields. */
     public Conversion withFieldGrace(ProvisionalTimes times)
             throws IOException, InterruptedException, RetryLaterException {
         if (!FieldGrace.concerns(as)) {
             return this;
         }
         RdbType form = as == RdbType.HASH_LISTPACK_EX ? RdbType.HASH_METADATA : as;
-        Conversion graced = new Conversion(value, target, form, new CollectionBody(value, form, times::of));
-        graced.fieldTimes = times::of;
-        return graced;
+        Conversion delayed = new Conversion(value, target, form, new CollectionBody(value, form, times::of));
+        delayed.fieldTimes = times::of;
+        return delayed;
     }
 
     /** One for each thing that the target does not get. They name no key, so that each can be shown once. */
@@ -104,7 +104,7 @@ public final class Conversion {
         List<String> warnings = new ArrayList<>();
         body.losses().forEach(loss -> warnings.add(loss.warning()));
         if (value.marks().blessed() && !marks.blessed()) {
-            warnings.add(UNBLESSED);
+            warnings.add(BLESS_LEFT_OUT);
         }
         return warnings;
     }
@@ -150,8 +150,8 @@ public final class Conversion {
         }
         try {
             if (as.isStream()) {
-                // A stream of Redis 5 has no counters, and a server would compute wrong ones from a stream without
-                // messages.
+                // A stream of Redis 5 has no counters.
+                // A server would compute wrong ones from a stream without messages.
                 RdbType form = as == RdbType.STREAM && target.knows(RdbType.STREAM_2.since()) ? RdbType.STREAM_2 : as;
                 Conversion groups = new Conversion(value, target, form, StreamBody.withoutMessages(value, form));
                 if (groups.length() > Math.min(longest, Piece.MOST_BYTES)) {

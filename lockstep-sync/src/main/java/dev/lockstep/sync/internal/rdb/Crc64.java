@@ -42,7 +42,7 @@ final class Crc64 {
         int at = from;
         int end = from + length;
         for (; end - at >= 8; at += 8) {
-            crc = eight(crc ^ (long) LONG.get(data, at));
+            crc = updateByEight(crc ^ (long) LONG.get(data, at));
         }
         for (; at < end; at++) {
             crc = update(crc, data[at]);
@@ -57,7 +57,7 @@ final class Crc64 {
         }
         ByteBuffer words = data.duplicate().order(ByteOrder.LITTLE_ENDIAN);
         while (words.remaining() >= 8) {
-            crc = eight(crc ^ words.getLong());
+            crc = updateByEight(crc ^ words.getLong());
         }
         while (words.hasRemaining()) {
             crc = update(crc, words.get());
@@ -65,7 +65,7 @@ final class Crc64 {
         return crc;
     }
 
-    private static long eight(long mixed) {
+    private static long updateByEight(long mixed) {
         long[] t = TABLES;
         return t[7 * 256 + ((int) mixed & 0xff)]
                 ^ t[6 * 256 + ((int) (mixed >>> 8) & 0xff)]

@@ -25,7 +25,7 @@ public final class CutValue {
     private long from;
     private boolean open;
     /** Whether all of it is in the window. */
-    private boolean held;
+    private boolean inWindow;
 
     /** @param place describes the cursor's position for messages */
     CutValue(SnapshotBytes snapshot, RdbWindow window, Templates templates, Supplier<String> place) {
@@ -37,14 +37,14 @@ public final class CutValue {
     }
 
     /** Skips the value that begins at the cursor. */
-    void walk(RdbType of, KeyMarks itsMarks) throws IOException, InterruptedException {
+    void walk(RdbType of, KeyMarks keyMarks) throws IOException, InterruptedException {
         type = of;
-        marks = itsMarks;
+        marks = keyMarks;
         open = true;
         window.pin();
         from = window.position();
-        walk.over(of);
-        held = window.pinned() >= 0 && window.index() - window.pinned() == length();
+        walk.skip(of);
+        inWindow = window.pinned() >= 0 && window.index() - window.pinned() == length();
         open = false;
     }
 
@@ -65,7 +65,7 @@ public final class CutValue {
     }
 
     private SnapshotBytes bytes() {
-        return held
+        return inWindow
                 ? SnapshotBytes.of(window.data(), window.pinned(), window.index())
                 : snapshot.part(from, window.position());
     }
@@ -85,7 +85,7 @@ public final class CutValue {
         return stamp.crosses() && stamp.as() == type && marks.isEmpty();
     }
 
-    /** Whether a {@link #conversion} may be refused. That is cheaper to tell than to try. */
+    /** Whether a {@link #conversion} may be refused. This test costs far less than the conversion. */
     public boolean mayBeRefused(RestoreStamp stamp) {
         return !fits(stamp)
                 && (!stamp.crosses()
@@ -109,7 +109,7 @@ public final class CutValue {
 
     /** Whether its bytes can be written at once; if not, they are read from the snapshot once more. */
     public boolean atHand() {
-        return held;
+        return inWindow;
     }
 
     /** The length of its payload, if it {@link #fits}. */
@@ -119,7 +119,7 @@ public final class CutValue {
 
     /** Appends its payload. It must {@link #fits fit}, and be {@link #atHand}. */
     public void writePayload(ByteBuf out, RestoreStamp stamp) {
-        if (!held || !fits(stamp)) {
+        if (!inWindow || !fits(stamp)) {
             throw new IllegalStateException("A value of " + length() + " bytes is not at hand as " + stamp.as());
         }
         RestorePayload.write(out, stamp, window.data(), window.pinned(), (int) length());
@@ -139,7 +139,7 @@ public final class CutValue {
      * @throws OperatorNeededException if it does not decompress to its announced length
      */
     public @Nullable RdbString plain(int atMost) {
-        if ((type != RdbType.STRING && type != RdbType.FUNCTION) || !held) {
+        if ((type != RdbType.STRING && type != RdbType.FUNCTION) || !inWindow) {
             return null;
         }
         try {

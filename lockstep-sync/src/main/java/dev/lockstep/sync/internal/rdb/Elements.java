@@ -52,7 +52,7 @@ final class Elements {
             case LIST, SET -> each(() -> receiver.element(piece(), null, NEVER));
             case HASH -> each(() -> receiver.element(piece(), piece(), NEVER));
             case ZSET -> each(() -> receiver.element(piece(), scoreAsText(), NEVER));
-            case ZSET_2 -> each(() -> receiver.element(piece(), score(Double.longBitsToDouble(window.eight())), NEVER));
+            case ZSET_2 -> each(() -> receiver.element(piece(), score(Double.longBitsToDouble(window.int64())), NEVER));
             case HASH_2 -> each(() -> receiver.element(piece(), piece(), timeOfValkey()));
             case SET_2 -> each(() -> receiver.element(piece(), null, timeOfValkey()));
             case HASH_METADATA, SET_METADATA -> this::withTimesOfRedis;
@@ -103,7 +103,7 @@ final class Elements {
 
     /** Redis writes the earliest expiry time first, and counts each element's time from it. */
     private void withTimesOfRedis() throws IOException, InterruptedException, RetryLaterException {
-        long earliest = window.eight();
+        long earliest = window.int64();
         for (long left = window.count(); left > 0; left--) {
             long later = window.number();
             receiver.element(
@@ -161,9 +161,9 @@ final class Elements {
         }
     }
 
-    /** Valkey writes -1 for never, so its 0 is a time, and as long ago as 1. */
+    /** Valkey writes -1 for never. Its time 0 would mean never here, so it becomes 1, which has passed too. */
     private long timeOfValkey() throws IOException, InterruptedException {
-        long time = window.eight();
+        long time = window.int64();
         return time < 0 ? NEVER : Math.max(1, time);
     }
 

@@ -32,7 +32,7 @@ record KeyMarks(boolean blessed, Piece.@Nullable Encoded metadata) {
         long from = window.position();
         for (long classes = window.count(); classes > 0; classes--) {
             window.skip(4);
-            ModuleData.fields(window);
+            ModuleData.skipFields(window);
         }
         return new KeyMarks(blessed, new Piece.Encoded(source, from, window.position()));
     }

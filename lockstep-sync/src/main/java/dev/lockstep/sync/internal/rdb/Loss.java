@@ -12,7 +12,7 @@ public enum Loss {
     /** Entries of a stream that a consumer released with XNACK. */
     RELEASED_ENTRIES(
             "pending entries that XNACK released",
-            "They stay pending, for the consumer " + Loss.HEIR
+            "They stay pending, for the consumer " + Loss.STAND_IN_CONSUMER
                     + " or for the one that released them, until XAUTOCLAIM or XCLAIM takes them"),
     /** The IDs with which XADD … IDMP detects a duplicate message. */
     DUPLICATE_IDS(
@@ -20,7 +20,7 @@ public enum Loss {
             "The target adds a message again if its producer repeats it");
 
     /** Gets the entries that XNACK released: older servers know no pending entry without a consumer, and Valkey refuses one. */
-    public static final String HEIR = "lockstep-released";
+    public static final String STAND_IN_CONSUMER = "lockstep-released";
 
     private final String what;
     private final String effect;

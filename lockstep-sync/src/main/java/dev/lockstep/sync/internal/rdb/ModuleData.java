@@ -22,16 +22,16 @@ public final class ModuleData {
      *
      * @return the name of its type; null if there is nothing in it
      */
-    static @Nullable String over(RdbWindow window) throws IOException, InterruptedException {
+    static @Nullable String skip(RdbWindow window) throws IOException, InterruptedException {
         String type = typeName(window.number());
         long from = window.position();
-        fields(window);
+        skipFields(window);
         boolean isOfSearch = type.equals(INDEXES) || type.equals(DICTIONARIES);
         return window.position() - from > (isOfSearch ? BYTES_OF_NONE : BYTES_OF_NOTHING) ? type : null;
     }
 
     /** Skips a module's data: a sequence of fields, each with its kind. */
-    static void fields(RdbWindow window) throws IOException, InterruptedException {
+    static void skipFields(RdbWindow window) throws IOException, InterruptedException {
         while (true) {
             long place = window.position();
             long kind = window.number();

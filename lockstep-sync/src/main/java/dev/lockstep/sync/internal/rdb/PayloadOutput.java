@@ -22,7 +22,7 @@ final class PayloadOutput {
         this.chunk = new byte[room];
     }
 
-    /** RESP says the length of a payload before its bytes, so a value is written to this first. */
+    /** Only counts. RESP needs the length of a payload before its bytes, so each value is counted first. */
     static PayloadOutput counting() {
         return new PayloadOutput(null, 0);
     }
@@ -44,7 +44,7 @@ final class PayloadOutput {
     }
 
     /** Eight bytes, the lowest first. */
-    void eight(long number) throws InterruptedException, RetryLaterException {
+    void int64(long number) throws InterruptedException, RetryLaterException {
         for (int shift = 0; shift < 64; shift += 8) {
             octet((int) (number >>> shift));
         }
@@ -70,7 +70,7 @@ final class PayloadOutput {
     /** The same in nine bytes, whatever the number is. */
     void wideNumber(long number) throws InterruptedException, RetryLaterException {
         octet(0x81);
-        eight(Long.reverseBytes(number));
+        int64(Long.reverseBytes(number));
     }
 
     void bytes(byte[] data) throws InterruptedException, RetryLaterException {
@@ -115,19 +115,19 @@ final class PayloadOutput {
     void end(int version) throws InterruptedException, RetryLaterException {
         octet(version);
         octet(version >>> 8);
-        eight(Crc64.update(crc, chunk, 0, filled));
-        handOn();
+        int64(Crc64.update(crc, chunk, 0, filled));
+        flush();
     }
 
     /** How many of the wanted bytes fit into the chunk now; one at least. */
     private int room(long wanted) throws InterruptedException, RetryLaterException {
         if (filled == chunk.length) {
-            handOn();
+            flush();
         }
         return (int) Math.min(wanted, chunk.length - filled);
     }
 
-    private void handOn() throws InterruptedException, RetryLaterException {
+    private void flush() throws InterruptedException, RetryLaterException {
         if (receiver != null) {
             crc = Crc64.update(crc, chunk, 0, filled);
             receiver.take(chunk, filled);

@@ -12,8 +12,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ProvisionalTimes {
 
-    /* Most times get a grace. Those just below the top have no room for it, so they are numbered in their order. That needs all of them
-     * beforehand, and the check of the files supplies them. Times above the top are late enough as they are. */
+    /* Most times are moved later by a fixed span, the grace. For times just below the top the sum would be too large, so these are
+     * numbered in their order. That needs all of them beforehand, and the check of the files supplies them. Times above the top are
+     * late enough as they are. */
 
     /** Redis takes no later time of a field from a client. */
     private static final long LATEST_FIELD = (1L << 46) - 1;

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.topology.internal.ServerVersion;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -64,8 +65,8 @@ public record RdbFormat(int version) {
     }
 
     /** The form of a server that has no functions, by its version; null if it should have some. */
-    public static @Nullable RdbFormat before7(String version) {
-        return version.matches("[56]\\..*") ? new RdbFormat(9) : null;
+    public static @Nullable RdbFormat before7(ServerVersion server) {
+        return server.atLeast(5, 0) && !server.atLeast(7, 0) ? new RdbFormat(9) : null;
     }
 
     boolean isValkey() {

@@ -35,14 +35,14 @@ public final class RdbSplitter {
     public static final int USUAL_WINDOW = 1 << 20;
 
     /** Valkey's opcode for slots that are being imported. */
-    private static final int SLOTS_ON_THEIR_WAY = 243;
+    private static final int SLOT_IMPORT = 243;
 
     /** Redis' opcode for the field names that hashes share. */
     private static final int TEMPLATE = 242;
 
-    private static final int FIRST_OPERATION = 240;
+    private static final int FIRST_OPCODE = 240;
 
-    private static final int NOTE_LIMIT = 1024;
+    private static final int LONGEST_AUX_TEXT = 1024;
     private static final int FIRST_WITH_CHECKSUM = 5;
 
     private final SnapshotBytes snapshot;
@@ -53,7 +53,7 @@ public final class RdbSplitter {
     private final int keyLimit;
     private final SnapshotFacts facts = new SnapshotFacts();
     private final RdbString key = new RdbString();
-    private final RdbString note = new RdbString();
+    private final RdbString auxText = new RdbString();
     private boolean begun;
     private @Nullable Item item;
     private int db;
@@ -117,7 +117,7 @@ public final class RdbSplitter {
         begun = true;
         window.pin();
         window.skip(RdbFormat.MAGIC);
-        facts.formed(RdbFormat.ofMagic(window.data(), window.pinned()));
+        facts.setFormat(RdbFormat.ofMagic(window.data(), window.pinned()));
     }
 
     private Item advance() throws IOException, InterruptedException {
@@ -134,13 +134,13 @@ public final class RdbSplitter {
                     value.walk(RdbType.FUNCTION, KeyMarks.NONE);
                     return Item.FUNCTION;
                 }
-                case 247 -> facts.leftOut(ModuleData.over(window));
+                case 247 -> facts.leftOut(ModuleData.skip(window));
                 case 248 -> idleSeconds = window.count();
                 case 249 -> frequency = window.octet();
-                case 250 -> note();
+                case 250 -> auxField();
                 case 251 -> facts.announce(window.count(), window.count());
-                case 252 -> expireAt = window.eight();
-                case 253 -> expireAt = window.four() * 1000L;
+                case 252 -> expireAt = window.int64();
+                case 253 -> expireAt = window.int32() * 1000L;
                 case 254 -> selectDb();
                 case 255 -> {
                     end();
@@ -155,26 +155,26 @@ public final class RdbSplitter {
                     } else if (KeyMarks.begins(code, facts.format())) {
                         marks = marks.and(code, window, snapshot);
                     } else {
-                        operationOfOneFork(code, at);
+                        opcodeOfOneProduct(code, at);
                     }
                 }
             }
         }
     }
 
-    private void operationOfOneFork(int code, long at) throws IOException, InterruptedException {
-        if (code == SLOTS_ON_THEIR_WAY && facts.format().isValkey()) {
+    private void opcodeOfOneProduct(int code, long at) throws IOException, InterruptedException {
+        if (code == SLOT_IMPORT && facts.format().isValkey()) {
             throw new SlotsMovedException("the source made its snapshot while whole slots were on their way to it");
         } else if (code != TEMPLATE || !facts.format().mayHave(RdbType.HASH_TEMPLATE_ARRAY_REF.since())) {
             throw unknown(code, at);
         }
-        templates.over(window);
+        templates.skip(window);
     }
 
     private OperatorNeededException unknown(int code, long at) throws IOException, InterruptedException {
         String why = RdbUnknown.of(code, facts.format());
         String place = place();
-        if (code < FIRST_OPERATION) {
+        if (code < FIRST_OPCODE) {
             try {
                 readKey();
                 place = "before the key '" + KeyText.brief(key.data(), key.from(), key.length()) + "' (database " + db
@@ -217,20 +217,20 @@ public final class RdbSplitter {
         facts.beginSlot((int) slot, keys);
     }
 
-    private void note() throws IOException, InterruptedException {
-        String name = noteText();
-        String value = noteText();
+    private void auxField() throws IOException, InterruptedException {
+        String name = readAuxText();
+        String value = readAuxText();
         if (name != null && value != null) {
-            facts.note(name, value);
+            facts.auxField(name, value);
         }
     }
 
-    private @Nullable String noteText() throws IOException, InterruptedException {
+    private @Nullable String readAuxText() throws IOException, InterruptedException {
         window.pin();
         window.skipString();
         int from = window.pinned();
-        boolean small = from >= 0 && note.read(window.data(), from, window.index(), NOTE_LIMIT);
-        return small ? note.text() : null;
+        boolean small = from >= 0 && auxText.read(window.data(), from, window.index(), LONGEST_AUX_TEXT);
+        return small ? auxText.text() : null;
     }
 
     private void end() throws IOException, InterruptedException {
@@ -239,7 +239,7 @@ public final class RdbSplitter {
         }
         long sum = checked ? window.sum() : 0;
         long at = window.position();
-        long written = window.eight();
+        long written = window.int64();
         if (checked && written != 0 && written != sum) {
             RdbDamageException damage =
                     new RdbDamageException("the checksum at its end does not match, so any value may be wrong");

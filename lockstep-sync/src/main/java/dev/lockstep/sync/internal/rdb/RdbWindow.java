@@ -90,14 +90,14 @@ final class RdbWindow {
     }
 
     /** Eight bytes, the lowest first. */
-    long eight() throws IOException, InterruptedException {
+    long int64() throws IOException, InterruptedException {
         need(8);
         at += 8;
         return Long.reverseBytes(view.getLong(at - 8));
     }
 
     /** Four bytes with a sign, the lowest first. */
-    int four() throws IOException, InterruptedException {
+    int int32() throws IOException, InterruptedException {
         need(4);
         at += 4;
         return Integer.reverseBytes(view.getInt(at - 4));

@@ -10,10 +10,10 @@ import org.jspecify.annotations.Nullable;
 /** A snapshot's metadata, as far as it has been read: its format, its number of keys, and the server's auxiliary fields. */
 public final class SnapshotFacts {
 
-    /** Servers write about ten notes; a damaged snapshot must not fill the memory. */
-    private static final int NOTES = 64;
+    /** Servers write about ten auxiliary fields; a damaged snapshot must not fill the memory. */
+    private static final int MOST_ENTRIES = 64;
 
-    private final Map<String, String> notes = new LinkedHashMap<>();
+    private final Map<String, String> auxFields = new LinkedHashMap<>();
     private final Set<String> leftOut = new LinkedHashSet<>();
     private @Nullable RdbFormat format;
     private long keys;
@@ -21,19 +21,19 @@ public final class SnapshotFacts {
     private int slot = -1;
     private long slotKeys;
 
-    void formed(RdbFormat as) {
+    void setFormat(RdbFormat as) {
         format = as;
     }
 
-    void note(String name, String value) {
-        if (notes.size() < NOTES) {
-            notes.put(name, value);
+    void auxField(String name, String value) {
+        if (auxFields.size() < MOST_ENTRIES) {
+            auxFields.put(name, value);
         }
     }
 
     /** @param moduleType null if it had nothing */
     void leftOut(@Nullable String moduleType) {
-        if (moduleType != null && leftOut.size() < NOTES) {
+        if (moduleType != null && leftOut.size() < MOST_ENTRIES) {
             leftOut.add(moduleType);
         }
     }
@@ -61,15 +61,15 @@ public final class SnapshotFacts {
         return format;
     }
 
-    /** A note, such as {@code redis-ver}, {@code valkey-ver}, {@code repl-id}; null if there is none. */
+    /** An auxiliary field, such as {@code redis-ver}, {@code valkey-ver}, {@code repl-id}; null if there is none. */
     @Nullable
-    String note(String name) {
-        return notes.get(name);
+    String auxField(String name) {
+        return auxFields.get(name);
     }
 
-    /** A note that is a number, such as {@code repl-offset} or {@code repl-stream-db}; {@code otherwise} if there is none. */
+    /** An auxiliary field that is a number, such as {@code repl-offset} or {@code repl-stream-db}; {@code otherwise} if there is none. */
     public long number(String name, long otherwise) {
-        String value = notes.get(name);
+        String value = auxFields.get(name);
         try {
             return value == null ? otherwise : Long.parseLong(value);
         } catch (NumberFormatException e) {

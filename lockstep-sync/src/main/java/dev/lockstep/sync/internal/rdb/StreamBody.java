@@ -42,16 +42,16 @@ final class StreamBody implements Body {
             throws IOException, InterruptedException, RetryLaterException {
         this.value = value;
         StreamWalk walk = new StreamWalk(value.open(), true);
-        walk.over(value.type());
+        walk.skip(value.type());
         if (!walk.hasNotedAll()) {
             throw new OperatorNeededException(value.type() + " has too many groups and consumers to be rewritten as "
                     + as + ". Leave the key out with --exclude, or copy to a newer server.");
         }
         long start = messages ? 0 : walk.groupsAt();
         if (!messages) {
-            // No nodes, a length of 0, the last ID 0-0, and the five counters. A server may refuse a group that has
-            // read
-            // more than the last counter says was added; XSETID sets the true number in the end.
+            // No nodes, a length of 0, the last ID 0-0, and the five counters.
+            // A server may refuse a group that has read more than the last counter says was added.
+            // XSETID sets the true number in the end.
             edits.add(new Edit(0, start, out -> {
                 out.zeros(as.has(RdbType.STREAM_2) ? 8 : 4);
                 if (as.has(RdbType.STREAM_2)) {
@@ -70,7 +70,7 @@ final class StreamBody implements Body {
             }
         }
         if (!as.has(RdbType.STREAM_5)) {
-            walk.released().forEach(released -> bequeath(released, as));
+            walk.released().forEach(released -> giveToStandIn(released, as));
         }
         if (walk.hasDuplicateIds() && !as.has(RdbType.STREAM_4)) {
             losses.add(Loss.DUPLICATE_IDS);
@@ -81,16 +81,16 @@ final class StreamBody implements Body {
         this.length = counted.length();
     }
 
-    /** The released IDs stand behind the last consumer, and as a consumer's do. So a name and times make them one more. */
-    private void bequeath(StreamWalk.Released released, RdbType as) {
+    /** The released IDs follow the last consumer, and have the layout of a consumer's IDs. A name and times before them make a new consumer. */
+    private void giveToStandIn(StreamWalk.Released released, RdbType as) {
         losses.add(Loss.RELEASED_ENTRIES);
         edits.add(new Edit(released.countFrom(), released.countTo(), out -> out.number(released.consumers() + 1)));
         edits.add(new Edit(released.idsAt(), released.idsAt(), out -> {
-            out.number(Loss.HEIR.length());
-            out.bytes(Loss.HEIR.getBytes(US_ASCII));
-            out.eight(0);
+            out.number(Loss.STAND_IN_CONSUMER.length());
+            out.bytes(Loss.STAND_IN_CONSUMER.getBytes(US_ASCII));
+            out.int64(0);
             if (as.has(RdbType.STREAM_3)) {
-                out.eight(-1); // never active
+                out.int64(-1); // never active
             }
         }));
     }

@@ -12,27 +12,27 @@ final class StreamWalk {
     private static final int TIME = 8;
     private static final int MOST_PARTS = 1 << 20;
 
-    /** Bytes that the forms before {@code since} lack. None, if the stream itself is of such a form. */
+    /** Bytes that the types before {@code since} lack. The range is empty if the stream itself has such an older type. */
     record Part(long from, long to, RdbType since) {}
 
-    /** A group with entries that XNACK released: where its count of consumers stands, and where the count of those entries. */
+    /** A group with entries that XNACK released: the positions of its count of consumers, and of the count of those entries. */
     record Released(long countFrom, long countTo, long consumers, long idsAt) {}
 
     private final RdbWindow window;
-    private final boolean noting;
+    private final boolean notesParts;
     private final List<Part> parts = new ArrayList<>();
     private final List<Released> released = new ArrayList<>();
     private boolean duplicateIds;
     private long groupsAt;
 
-    /** @param noting whether it notes the parts; then it serves for one stream only */
-    StreamWalk(RdbWindow window, boolean noting) {
+    /** @param notesParts whether it notes the parts; then it serves for one stream only */
+    StreamWalk(RdbWindow window, boolean notesParts) {
         this.window = window;
-        this.noting = noting;
+        this.notesParts = notesParts;
     }
 
     /** Goes from the first byte of a stream to the one after its last. */
-    void over(RdbType type) throws IOException, InterruptedException {
+    void skip(RdbType type) throws IOException, InterruptedException {
         for (long nodes = window.count(); nodes > 0; nodes--) {
             window.skipString();
             window.skipString();
@@ -45,7 +45,7 @@ final class StreamWalk {
         }
         if (type.has(RdbType.STREAM_4)) {
             long from = window.position();
-            idempotence();
+            skipDuplicateIds();
             part(from, RdbType.STREAM_4);
         }
     }
@@ -74,7 +74,7 @@ final class StreamWalk {
             long from = window.position();
             if (ids() == 0) {
                 part(from, RdbType.STREAM_5);
-            } else if (noting && hasNotedAll()) {
+            } else if (notesParts && hasNotedAll()) {
                 released.add(new Released(countFrom, countTo, consumers, from));
             }
         }
@@ -100,7 +100,7 @@ final class StreamWalk {
     }
 
     /** What a stream remembers of its producers' messages, so that none is added twice. */
-    private void idempotence() throws IOException, InterruptedException {
+    private void skipDuplicateIds() throws IOException, InterruptedException {
         numbers(2);
         for (long left = window.count(); left > 0; left--) {
             window.skipString();
@@ -123,7 +123,7 @@ final class StreamWalk {
 
     /** Notes a part that ends at the cursor. */
     private void part(long from, RdbType since) {
-        if (noting && hasNotedAll()) {
+        if (notesParts && hasNotedAll()) {
             parts.add(new Part(from, window.position(), since));
         }
     }

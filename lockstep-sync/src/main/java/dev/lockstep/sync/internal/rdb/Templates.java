@@ -24,8 +24,8 @@ final class Templates {
         this.snapshot = snapshot;
     }
 
-    /** Notes the template that begins at the cursor of a window over the snapshot. */
-    void over(RdbWindow window) throws IOException, InterruptedException {
+    /** Skips the template that begins at the cursor of a window over the snapshot, and remembers where it is. */
+    void skip(RdbWindow window) throws IOException, InterruptedException {
         long id = window.count();
         long names = window.count();
         long from = window.position();

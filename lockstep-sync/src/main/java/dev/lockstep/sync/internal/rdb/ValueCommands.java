@@ -39,16 +39,16 @@ final class ValueCommands {
      */
     void collection(boolean timed, LongUnaryOperator times)
             throws IOException, InterruptedException, RetryLaterException {
-        String adding = adding();
+        String addCommand = addCommand();
         boolean isHash = value.type().family == RdbType.Family.HASH;
-        Elements.of(value, (name, its, expireAt) -> {
+        Elements.of(value, (name, valueOrScore, expireAt) -> {
             byte[] member = name.bytes();
-            if (its != null && !isHash) {
-                gather(its.bytes());
+            if (valueOrScore != null && !isHash) {
+                gather(valueOrScore.bytes());
             }
             gather(member);
-            if (its != null && isHash) {
-                gather(its.bytes());
+            if (valueOrScore != null && isHash) {
+                gather(valueOrScore.bytes());
             }
             if (timed && expireAt != Elements.NEVER) {
                 expiries.add(List.of(
@@ -60,13 +60,13 @@ final class ValueCommands {
                         member));
             }
             if (gathered.size() >= MOST_WORDS || gatheredBytes >= MOST_BYTES) {
-                send(adding);
+                send(addCommand);
             }
         });
-        send(adding);
+        send(addCommand);
     }
 
-    private String adding() {
+    private String addCommand() {
         return switch (value.type().family) {
             case LIST -> "RPUSH";
             case SET -> "SADD";

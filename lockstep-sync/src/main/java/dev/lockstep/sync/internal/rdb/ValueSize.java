@@ -74,9 +74,9 @@ public record ValueSize(long bytes, long elements, Kind kind) {
         boolean sharesNames = isHash && target.knows(RdbType.HASH_TEMPLATE_LISTPACK.since());
         long[] sum = {0, 0};
         try {
-            Elements.of(value, (name, its, expireAt) -> {
+            Elements.of(value, (name, fieldValue, expireAt) -> {
                 sum[0] += 2 + (sharesNames ? 0 : ofText(name));
-                sum[0] += isHash && its != null ? ofText(its) : 0;
+                sum[0] += isHash && fieldValue != null ? ofText(fieldValue) : 0;
                 sum[1] += sharesNames ? 0 : 1;
             });
         } catch (OperatorNeededException | RdbDamageException e) {

@@ -28,12 +28,12 @@ final class ValueWalk {
     }
 
     /** Goes from the first byte of a value of this type to the one after its last. */
-    void over(RdbType type) throws IOException, InterruptedException {
-        Objects.requireNonNull(layouts.get(type)).over();
+    void skip(RdbType type) throws IOException, InterruptedException {
+        Objects.requireNonNull(layouts.get(type)).skip();
     }
 
     private interface Part {
-        void over() throws IOException, InterruptedException;
+        void skip() throws IOException, InterruptedException;
     }
 
     /** A switch expression, so that the compiler names it when a type is missing. */
@@ -60,15 +60,15 @@ final class ValueWalk {
             case HASH_TEMPLATE_ARRAY -> () -> strings(names());
             case HASH_TEMPLATE_ARRAY_REF -> () -> strings(templates.size(window.count()));
             case BITMAP -> both(window::count, string);
-            case MODULE_2 -> both(number, () -> ModuleData.fields(window));
-            case STREAM, STREAM_2, STREAM_3, STREAM_4, STREAM_5 -> () -> stream.over(type);
+            case MODULE_2 -> both(number, () -> ModuleData.skipFields(window));
+            case STREAM, STREAM_2, STREAM_3, STREAM_4, STREAM_5 -> () -> stream.skip(type);
         };
     }
 
     private static Part both(Part first, Part second) {
         return () -> {
-            first.over();
-            second.over();
+            first.skip();
+            second.skip();
         };
     }
 
@@ -76,7 +76,7 @@ final class ValueWalk {
     private Part each(Part part) {
         return () -> {
             for (long left = window.count(); left > 0; left--) {
-                part.over();
+                part.skip();
             }
         };
     }

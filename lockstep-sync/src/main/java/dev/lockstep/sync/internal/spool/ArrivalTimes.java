@@ -24,9 +24,11 @@ public final class ArrivalTimes {
     /** No arrival times are known before this offset. */
     private long from = Long.MAX_VALUE;
 
-    private long waitedUntil;
-    private long heardAt;
-    private long brokenSilenceAt;
+    /** The server had written the stream up to this offset before the connection began, so those bytes arrive late. */
+    private long delayedUntil;
+
+    private long lastArrivalAt;
+    private long silenceEndedAt;
 
     /**
      * Records a new connection to a server.
@@ -36,17 +38,17 @@ public final class ArrivalTimes {
      */
     public synchronized void connected(long end, long written, long now) {
         from = times.isEmpty() ? end : from;
-        waitedUntil = written;
-        heardAt = now;
+        delayedUntil = written;
+        lastArrivalAt = now;
     }
 
     /** The stream has arrived up to this offset. */
     public synchronized void arrived(long end, long now) {
-        if (now - heardAt >= SILENCE_MILLIS) {
-            brokenSilenceAt = now;
+        if (now - lastArrivalAt >= SILENCE_MILLIS) {
+            silenceEndedAt = now;
         }
-        heardAt = now;
-        boolean isKnown = end > waitedUntil && now - brokenSilenceAt >= STEP_MILLIS;
+        lastArrivalAt = now;
+        boolean isKnown = end > delayedUntil && now - silenceEndedAt >= STEP_MILLIS;
         Map.Entry<Long, Long> last = times.lastEntry();
         long at = isKnown ? now : NOT_KNOWN;
         if (last != null && isKnown == (last.getValue() != NOT_KNOWN) && at - last.getValue() < STEP_MILLIS) {
@@ -69,7 +71,7 @@ public final class ArrivalTimes {
     /** The part that contains the unit which ends at this offset. */
     public synchronized Part of(long offset) {
         Map.Entry<Long, Long> part = times.ceilingEntry(offset);
-        boolean isKnown = part != null && part.getValue() != NOT_KNOWN && offset > Math.max(from, waitedUntil);
+        boolean isKnown = part != null && part.getValue() != NOT_KNOWN && offset > Math.max(from, delayedUntil);
         return isKnown
                 ? new Part(part.getKey(), OptionalLong.of(part.getValue()))
                 : new Part(offset, OptionalLong.empty());

@@ -102,11 +102,11 @@ final class SegmentReader {
         if (position >= windowAt && position + bytes <= windowAt + window.limit()) {
             return true;
         }
-        long there = segment.size() - position;
-        if (there < bytes) {
+        long available = segment.size() - position;
+        if (available < bytes) {
             return false;
         }
-        window.clear().limit((int) Math.min(there, WINDOW));
+        window.clear().limit((int) Math.min(available, WINDOW));
         windowAt = position;
         while (window.hasRemaining() && channel.read(window, windowAt + window.position()) > 0) {
             // until it is full or the file ends

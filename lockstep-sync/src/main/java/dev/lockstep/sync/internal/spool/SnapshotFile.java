@@ -59,7 +59,7 @@ public final class SnapshotFile implements SnapshotBytes {
         snapshot.received = size;
         snapshot.length = size;
         snapshot.complete = true;
-        space.found(size);
+        space.addExisting(size);
         return snapshot;
     }
 
@@ -95,7 +95,7 @@ public final class SnapshotFile implements SnapshotBytes {
                 written += bytes.getBytes(index + written, writing, received + written, count - written);
             }
         } catch (IOException e) {
-            space.give(count);
+            space.release(count);
             throw e;
         }
         bytes.skipBytes(count);
@@ -182,7 +182,7 @@ public final class SnapshotFile implements SnapshotBytes {
         Files.deleteIfExists(file);
         synchronized (this) {
             if (counted) {
-                space.give(received);
+                space.release(received);
                 counted = false;
             }
         }

@@ -92,7 +92,7 @@ public final class Spool implements AutoCloseable {
         }
     }
 
-    /** Drops a task after the spool is closed. The next {@link #open} makes up for it, or gives the generation up. */
+    /** Runs a task in the background. After {@link #close} it drops the task: the next {@link #open} cleans up, or gives the generation up. */
     private void later(Runnable task) {
         try {
             housekeeping.execute(task);
@@ -121,7 +121,7 @@ public final class Spool implements AutoCloseable {
                     findings.addAll(found.findings());
                     continue;
                 } catch (IOException e) {
-                    shared.space().give(shared.space().used() - before);
+                    shared.space().release(shared.space().used() - before);
                     findings.add(candidate.getFileName() + " was given up: " + e.getMessage());
                 }
             }

@@ -22,7 +22,7 @@ import java.util.zip.CRC32C;
  * @param id a random id of the snapshot
  * @param lineage the histories that its stream is part of, in their order
  */
-public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Epoch> lineage) {
+public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Section> lineage) {
 
     static final long ARRIVING = -1;
     static final long NONE = -2;
@@ -32,7 +32,7 @@ public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Epo
     private static final String FORMAT = "lockstep-spool 1";
 
     /** From this offset on, the stream belongs to this history. */
-    record Epoch(String history, long from) {}
+    record Section(String history, long from) {}
 
     public SpoolRecord {
         lineage = List.copyOf(lineage);
@@ -40,7 +40,7 @@ public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Epo
 
     static SpoolRecord begun(StreamStart origin, long snapshot) {
         String id = Long.toHexString(IDS.nextLong());
-        return new SpoolRecord(origin, snapshot, id, List.of(new Epoch(origin.history(), origin.offset())));
+        return new SpoolRecord(origin, snapshot, id, List.of(new Section(origin.history(), origin.offset())));
     }
 
     SpoolRecord withSnapshot(long bytes) {
@@ -48,8 +48,8 @@ public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Epo
     }
 
     SpoolRecord continuedAs(String history, long from) {
-        List<Epoch> longer = new ArrayList<>(lineage);
-        longer.add(new Epoch(history, from));
+        List<Section> longer = new ArrayList<>(lineage);
+        longer.add(new Section(history, from));
         return new SpoolRecord(origin, snapshot, id, longer);
     }
 
@@ -60,8 +60,8 @@ public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Epo
     /** The latest history that begins at an offset or before it. */
     String historyAt(long offset) {
         String history = lineage.get(0).history();
-        for (Epoch epoch : lineage) {
-            history = epoch.from() <= offset ? epoch.history() : history;
+        for (Section section : lineage) {
+            history = section.from() <= offset ? section.history() : history;
         }
         return history;
     }
@@ -87,11 +87,11 @@ public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Epo
         text.append(' ').append(origin.database()).append('\n');
         text.append("snapshot ").append(snapshot).append('\n');
         text.append("id ").append(id).append('\n');
-        for (Epoch epoch : lineage) {
+        for (Section section : lineage) {
             text.append("history ")
-                    .append(epoch.history())
+                    .append(section.history())
                     .append(' ')
-                    .append(epoch.from())
+                    .append(section.from())
                     .append('\n');
         }
         String sum = checksum(text.toString());
@@ -122,7 +122,7 @@ public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Epo
         if (sum < 0 || !text.substring(sum).equals("crc32c " + checksum(text.substring(0, sum)) + "\n")) {
             throw new IOException(file + " is damaged: its checksum does not match");
         }
-        List<Epoch> lineage = new ArrayList<>();
+        List<Section> lineage = new ArrayList<>();
         StreamStart origin = new StreamStart("", 0, 0);
         long snapshot = NONE;
         String id = "";
@@ -133,7 +133,7 @@ public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Epo
                     origin = new StreamStart(words[1], Long.parseLong(words[2]), Integer.parseInt(words[3]));
                 case "snapshot" -> snapshot = Long.parseLong(words[1]);
                 case "id" -> id = words[1];
-                case "history" -> lineage.add(new Epoch(words[1], Long.parseLong(words[2])));
+                case "history" -> lineage.add(new Section(words[1], Long.parseLong(words[2])));
                 default -> throw new IOException(file + " speaks of '" + words[0] + "', which is not known here");
             }
         }

@@ -21,11 +21,11 @@ final class SpoolSpace {
     }
 
     /** Counts what is there already, even beyond the limit. */
-    void found(long bytes) {
+    void addExisting(long bytes) {
         used.addAndGet(bytes);
     }
 
-    void give(long bytes) {
+    void release(long bytes) {
         used.addAndGet(-bytes);
     }
 

@@ -82,7 +82,7 @@ final class StreamLog implements StreamBytes {
         log.segments.add(last);
         log.start = starts.get(0);
         log.end = last.end();
-        log.segments.forEach(segment -> space.found(segment.size()));
+        log.segments.forEach(segment -> space.addExisting(segment.size()));
         return log;
     }
 
@@ -133,7 +133,7 @@ final class StreamLog implements StreamBytes {
                 try {
                     segment.append(bytes, bytes.readerIndex(), length, reached);
                 } catch (IOException e) {
-                    space.give(StreamSegment.BLOCK_HEAD + length);
+                    space.release(StreamSegment.BLOCK_HEAD + length);
                     throw e;
                 }
                 bytes.skipBytes(length);
@@ -168,7 +168,7 @@ final class StreamLog implements StreamBytes {
         if (!into.hasRemaining()) {
             throw new IllegalArgumentException("There is no room to read into");
         }
-        if (!arrived(offset, waitNanos)) {
+        if (!awaitByte(offset, waitNanos)) {
             return 0;
         }
         synchronized (reading) {
@@ -185,7 +185,7 @@ final class StreamLog implements StreamBytes {
     }
 
     /** Waits until the byte after an offset has arrived. */
-    private synchronized boolean arrived(long offset, long waitNanos) throws IOException, InterruptedException {
+    private synchronized boolean awaitByte(long offset, long waitNanos) throws IOException, InterruptedException {
         if (offset > end) {
             throw new IOException("The stream is known up to offset " + end + ", and was to be read from " + offset);
         }
@@ -215,7 +215,7 @@ final class StreamLog implements StreamBytes {
         } else {
             StreamSegment segment = segment(offset);
             if (at == null || at.segment != segment) {
-                leave();
+                closeReader();
                 at = new SegmentReader(segment);
                 reader = at;
             }
@@ -243,7 +243,7 @@ final class StreamLog implements StreamBytes {
         throw new IOException("The stream is kept from offset " + start + " on, and was to be read from " + offset);
     }
 
-    private void leave() throws IOException {
+    private void closeReader() throws IOException {
         if (reader != null) {
             reader.close();
             reader = null;
@@ -261,7 +261,7 @@ final class StreamLog implements StreamBytes {
         }
         for (StreamSegment segment : gone) {
             Files.deleteIfExists(segment.file);
-            space.give(segment.size());
+            space.release(segment.size());
         }
     }
 
@@ -274,7 +274,7 @@ final class StreamLog implements StreamBytes {
             last().close();
         }
         synchronized (reading) {
-            leave();
+            closeReader();
         }
     }
 
@@ -286,7 +286,7 @@ final class StreamLog implements StreamBytes {
         }
         for (StreamSegment segment : gone) {
             if (Files.deleteIfExists(segment.file)) {
-                space.give(segment.size());
+                space.release(segment.size());
             }
         }
     }

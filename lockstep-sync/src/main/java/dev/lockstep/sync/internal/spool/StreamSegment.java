@@ -43,7 +43,7 @@ final class StreamSegment {
         this.file = folder.resolve(String.format("%s%020d%s", PREFIX, start, SUFFIX));
         this.start = start;
         this.end = start;
-        remember(start, 0);
+        addToIndex(start, 0);
     }
 
     /** An existing segment that another one follows at {@code end}. */
@@ -79,25 +79,25 @@ final class StreamSegment {
      */
     @Nullable
     String recover() throws IOException {
-        long there = Files.size(file);
-        size = there; // so that the reader checks the whole file
+        long fileSize = Files.size(file);
+        size = fileSize; // so that the reader checks the whole file
         SegmentReader reader = new SegmentReader(this);
         String finding = null;
         try {
             long at = start;
-            while (reader.position() < there) {
+            while (reader.position() < fileSize) {
                 long place = reader.position();
                 String damage = reader.advance(at);
                 if (damage != null) {
-                    finding = file.getFileName() + ": from offset " + at + " on, " + (there - place)
+                    finding = file.getFileName() + ": from offset " + at + " on, " + (fileSize - place)
                             + " bytes were given up: " + damage;
                     break;
                 }
                 at += reader.length();
-                remember(at, reader.position());
+                addToIndex(at, reader.position());
                 end = at;
             }
-            size = finding == null ? there : reader.position();
+            size = finding == null ? fileSize : reader.position();
         } finally {
             reader.close();
         }
@@ -134,7 +134,7 @@ final class StreamSegment {
             cutBack(channel, place, e);
             throw e;
         }
-        remember(offset, place);
+        addToIndex(offset, place);
         size = place + BLOCK_HEAD + length;
         end = offset + length;
     }
@@ -162,7 +162,7 @@ final class StreamSegment {
         return (int) crc.getValue();
     }
 
-    private synchronized void remember(long offset, long place) {
+    private synchronized void addToIndex(long offset, long place) {
         if (placeCount > 0 && place - places[placeCount - 1] < STRIDE) {
             return;
         }

@@ -286,8 +286,8 @@ class RdbSplitterTest {
         assertThatThrownBy(facts::format).isInstanceOf(IllegalStateException.class);
         splitter.next();
         assertThat(facts.format()).isEqualTo(new RdbFormat(12));
-        assertThat(facts.note("redis-ver")).isEqualTo("8.0.2");
-        assertThat(facts.note("lua")).isNull();
+        assertThat(facts.auxField("redis-ver")).isEqualTo("8.0.2");
+        assertThat(facts.auxField("lua")).isNull();
         assertThat(facts.number("repl-stream-db", -1)).isEqualTo(2);
         assertThat(facts.number("repl-offset", -1)).isEqualTo(123456789012L);
         assertThat(facts.number("nothing", -1)).isEqualTo(-1);
