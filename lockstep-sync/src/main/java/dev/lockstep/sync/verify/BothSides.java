@@ -56,7 +56,8 @@ record BothSides(SideReader source, List<SideReader> merged, SideReader target, 
     }
 
     /** Reads one key, and passes its elements to the sink that {@code sinks} makes for each side. */
-    <E extends Elements> Both<KeyReading<E>> read(byte[] key, Function<HashKey, E> sinks) throws InterruptedException {
+    <E extends ElementSink> Both<KeyReading<E>> read(byte[] key, Function<HashKey, E> sinks)
+            throws InterruptedException {
         return BothSides.<KeyReading<E>>join(
                         threads.submit(() -> target.read(List.of(map.name(key)), sinks)),
                         source.read(List.of(key), sinks))

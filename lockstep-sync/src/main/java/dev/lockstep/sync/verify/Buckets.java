@@ -5,7 +5,7 @@ import dev.lockstep.sync.internal.key.SipHash;
 import java.util.BitSet;
 
 /** Locates roughly where two large values differ, by summing their elements in buckets by name. Not thread-safe. */
-final class Buckets implements Elements {
+final class Buckets implements ElementSink {
 
     private static final int COUNT = 4096;
 

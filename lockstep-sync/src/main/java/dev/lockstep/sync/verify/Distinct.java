@@ -4,11 +4,11 @@ import java.util.HashSet;
 import java.util.Set;
 
 /** Passes on each element once, however often a scan returns it. Handles only one share of the names, to bound the memory. */
-final class Distinct implements Elements {
+final class Distinct implements ElementSink {
 
     private record Name(Part part, long high, long low) {}
 
-    private final Elements next;
+    private final ElementSink next;
     private final int share;
     private final int shares;
     private final Set<Name> seen = new HashSet<>();
@@ -17,7 +17,7 @@ final class Distinct implements Elements {
      * @param share which of the shares, from 0
      * @param shares how many shares there are; each needs its own reading
      */
-    Distinct(Elements next, int share, int shares) {
+    Distinct(ElementSink next, int share, int shares) {
         this.next = next;
         this.share = share;
         this.shares = shares;

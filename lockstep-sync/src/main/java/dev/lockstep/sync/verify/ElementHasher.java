@@ -9,18 +9,18 @@ final class ElementHasher {
 
     private final SipHash name;
     private final SipHash body;
-    private Elements elements;
+    private ElementSink elements;
     private boolean positioned;
     private long position;
 
-    ElementHasher(HashKey key, Elements elements) {
+    ElementHasher(HashKey key, ElementSink elements) {
         this.name = key.hash();
         this.body = key.hash();
         this.elements = elements;
     }
 
     /** Sends the following elements to another sink. */
-    void into(Elements next) {
+    void into(ElementSink next) {
         elements = next;
     }
 

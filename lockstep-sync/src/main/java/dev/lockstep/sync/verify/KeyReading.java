@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param <E> what takes the elements
  */
-final class KeyReading<E extends Elements> {
+final class KeyReading<E extends ElementSink> {
 
     private static final Map<String, String> LENGTH =
             Map.of("list", "LLEN", "set", "SCARD", "hash", "HLEN", "zset", "ZCARD", "stream", "XLEN");
@@ -56,12 +56,12 @@ final class KeyReading<E extends Elements> {
     }
 
     /** @param sinks makes what takes the elements; asked again when they have to be read again */
-    static <E extends Elements> KeyReading<E> of(byte[] key, HashKey hashKey, Function<HashKey, E> sinks) {
+    static <E extends ElementSink> KeyReading<E> of(byte[] key, HashKey hashKey, Function<HashKey, E> sinks) {
         return new KeyReading<>(key, hashKey, sinks, true);
     }
 
     /** Reads only whether there is such a key. */
-    static <E extends Elements> KeyReading<E> ofPresence(byte[] key, HashKey hashKey, Function<HashKey, E> sinks) {
+    static <E extends ElementSink> KeyReading<E> ofPresence(byte[] key, HashKey hashKey, Function<HashKey, E> sinks) {
         return new KeyReading<>(key, hashKey, sinks, false);
     }
 

@@ -39,7 +39,7 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     private final Consumer<VerifyResult> results;
     private final FullComparison full;
     private final MarkedKeys marks;
-    private final TargetNews targetChanges;
+    private final TargetChanges targetChanges;
     /** Each database in which the target has had keys, or the source has changed one. */
     private final Set<Integer> databases = new TreeSet<>();
 
@@ -65,7 +65,7 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
         this.full = full;
         this.results = results;
         this.marks = new MarkedKeys(key -> settings.sourceName(key) != null, MOST_BYTES);
-        this.targetChanges = new TargetNews(
+        this.targetChanges = new TargetChanges(
                 run.target(),
                 marks,
                 settings.filter().isAll()

@@ -6,7 +6,7 @@ import java.util.HashMap;
 import java.util.Map;
 
 /** The elements of a value one by one, by name; of a large value only those in some buckets, and no more than fit. Not thread-safe. */
-final class Sample implements Elements {
+final class Sample implements ElementSink {
 
     /** A name's hash, or a position. */
     record Name(long high, long low) {}

@@ -86,7 +86,7 @@ final class SideReader {
         return missing;
     }
 
-    private static final class Nothing implements Elements {
+    private static final class Nothing implements ElementSink {
         @Override
         public void add(Part part, long nameHigh, long nameLow, long bodyHigh, long bodyLow) {}
     }
@@ -98,7 +98,7 @@ final class SideReader {
      * @param sinks makes what takes the elements of one reading
      * @throws SyncException if a server refuses, or does not answer for longer than the deployment's timeout
      */
-    <E extends Elements> List<KeyReading<E>> read(List<byte[]> keys, Function<HashKey, E> sinks)
+    <E extends ElementSink> List<KeyReading<E>> read(List<byte[]> keys, Function<HashKey, E> sinks)
             throws InterruptedException {
         List<KeyReading<E>> readings = new ArrayList<>(keys.size());
         keys.forEach(key -> readings.add(KeyReading.of(key, hashKey, sinks)));
@@ -106,7 +106,7 @@ final class SideReader {
     }
 
     @SuppressWarnings("unchecked") // a fresh reading is of the same kind
-    private <E extends Elements> List<KeyReading<E>> read(List<KeyReading<E>> readings) throws InterruptedException {
+    private <E extends ElementSink> List<KeyReading<E>> read(List<KeyReading<E>> readings) throws InterruptedException {
         if (!side.has(database)) {
             readings.forEach(KeyReading::absent);
             return readings;

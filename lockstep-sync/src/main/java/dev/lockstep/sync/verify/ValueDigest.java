@@ -5,7 +5,7 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /** The digest of what a key holds: per part, how many elements it has and the sum of their hashes. Not thread-safe. */
-final class ValueDigest implements Elements {
+final class ValueDigest implements ElementSink {
     /* A sum does not depend on the order in which hashes and sets return their elements, which differs between servers and
      * encodings. Unlike an exclusive or, it notices an element that is returned twice. Where order counts, as in a list, the
      * position is the element's name. Each run has a new random hash key, so two values with the same sum cannot be prepared. */

@@ -25,7 +25,7 @@ class ValueDigestTest {
         return tally;
     }
 
-    private static void feed(Elements elements, String... pairs) {
+    private static void feed(ElementSink elements, String... pairs) {
         ElementHasher feed = new ElementHasher(KEY, elements);
         for (String pair : pairs) {
             String[] halves = pair.split("=");

@@ -15,7 +15,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /** Marks each key that the target reports as changed: by the copy, another client, an expiry or an eviction. */
-final class TargetNews implements ChangeFeed.Listener, AutoCloseable {
+final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
 
     /** Commands that client tracking does not report. The copy sends one of them only after a SWAPDB of the source. */
     private final Set<String> unreported;
@@ -27,7 +27,7 @@ final class TargetNews implements ChangeFeed.Listener, AutoCloseable {
     private Map<String, Long> calls = Map.of();
 
     /** @param allKeys false if other applications may use the target's other keys, and read their own streams */
-    TargetNews(Side target, MarkedKeys marks, boolean allKeys) {
+    TargetChanges(Side target, MarkedKeys marks, boolean allKeys) {
         this.unreported = allKeys ? Set.of("swapdb", "xreadgroup", "xautoclaim") : Set.of("swapdb");
         this.target = target;
         this.marks = marks;
