@@ -3,6 +3,7 @@ package dev.lockstep.cli.drill;
 import dev.lockstep.drill.CacheResult;
 import dev.lockstep.drill.DatabaseOutage;
 import dev.lockstep.drill.DatabaseResult;
+import dev.lockstep.drill.Disagreement;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -129,8 +130,8 @@ record DatabaseFacts(
     private static CacheFacts cache(CacheResult cache) {
         Map<String, Integer> disagreements = new LinkedHashMap<>();
         cache.findings()
-                .forEach(finding -> disagreements.put(
-                        finding.what().title(), finding.found().size()));
+                .forEach(finding ->
+                        disagreements.put(key(finding.what()), finding.found().size()));
         CacheResult.Figures figures = cache.figures();
         return new CacheFacts(
                 cache.name(),
@@ -156,5 +157,14 @@ record DatabaseFacts(
 
     private static long micros(long nanos) {
         return nanos < 0 ? -1 : nanos / 1_000;
+    }
+
+    /** These keys are released, so they stay even if the titles in reports change. */
+    private static String key(Disagreement what) {
+        return switch (what) {
+            case OLD_READ -> "old reads";
+            case LEFT_OLD -> "keys left old";
+            case NEVER_COMMITTED -> "reads of what was never committed";
+        };
     }
 }

@@ -7,17 +7,14 @@ import dev.lockstep.cli.shared.StopSignal;
 import dev.lockstep.cli.shared.VersionProvider;
 import dev.lockstep.drill.Campaign;
 import dev.lockstep.drill.CopyDrill;
-import dev.lockstep.drill.CopyDrillSettings;
 import dev.lockstep.drill.CopyReport;
 import dev.lockstep.drill.CopyResult;
 import dev.lockstep.drill.DatabaseDrill;
-import dev.lockstep.drill.DatabaseDrillSettings;
 import dev.lockstep.drill.DatabaseReport;
 import dev.lockstep.drill.DatabaseResult;
 import dev.lockstep.drill.Drill;
 import dev.lockstep.drill.DrillPicture;
 import dev.lockstep.drill.DrillResult;
-import dev.lockstep.drill.DrillSettings;
 import dev.lockstep.drill.Report;
 import dev.lockstep.drill.Verdict;
 import dev.lockstep.drill.VerdictTable;
@@ -71,6 +68,9 @@ import picocli.CommandLine.Option;
         })
 public final class DrillCommand implements Callable<Integer> {
 
+    /** What the command prints of a drill of any kind: the table and the command line that repeats it, or the facts as JSON. */
+    private record Finished(Verdict verdict, String table, String command, Object facts) {}
+
     @Mixin
     private final DrillOptions options = new DrillOptions();
 
@@ -119,55 +119,58 @@ public final class DrillCommand implements Callable<Integer> {
     private Callable<ExitCode> plan(Output output) {
         try {
             DrillProgress progress = new DrillProgress(output);
-            return switch (options.workload()) {
-                case CLIENT -> plan(options.settings(campaign != null), progress, output);
-                case SYNC -> plan(options.copySettings(), progress, output);
-                case DATABASE -> plan(options.databaseSettings(), progress, output);
-            };
+            if (campaign != null) {
+                Campaign plan = planCampaign(campaign, progress);
+                checkPicture();
+                return () -> runCampaign(plan, output);
+            }
+            Callable<Finished> drill = planDrill(progress);
+            checkPicture();
+            checkFolder("report", report);
+            if (picture != null) {
+                checkFolder("picture", picture);
+            }
+            return () -> print(drill.call(), output);
         } catch (IllegalArgumentException e) {
             throw common.misuse(e);
         }
     }
 
-    private Callable<ExitCode> plan(DrillSettings settings, DrillProgress progress, Output output) {
-        if (campaign != null) {
-            refusePicture("--campaign; run the one drill that it shall show");
-            Campaign plan = new Campaign(settings, campaign, out, progress);
-            return () -> runCampaign(plan, output);
-        }
-        checkFolder("report", report);
-        if (picture != null) {
-            checkFolder("picture", picture);
-        }
-        Drill drill = new Drill(settings).listener(progress);
-        return () -> runDrill(drill, output);
+    private Campaign planCampaign(int count, DrillProgress progress) {
+        return switch (options.workload()) {
+            case CLIENT -> new Campaign(options.settings(true), count, out, progress);
+            case SYNC -> new Campaign(options.copySettings(), count, out, progress);
+            case DATABASE -> new Campaign(options.databaseSettings(), count, out, progress);
+        };
     }
 
-    private Callable<ExitCode> plan(CopyDrillSettings settings, DrillProgress progress, Output output) {
-        refusePicture("--workload sync; the report has a picture of its own");
-        if (campaign != null) {
-            Campaign plan = new Campaign(settings, campaign, out, progress);
-            return () -> runCampaign(plan, output);
-        }
-        checkFolder("report", report);
-        CopyDrill drill = new CopyDrill(settings).listener(progress);
-        return () -> runCopy(drill, output);
+    private Callable<Finished> planDrill(DrillProgress progress) {
+        return switch (options.workload()) {
+            case CLIENT -> {
+                Drill drill = new Drill(options.settings(false)).listener(progress);
+                yield () -> write(drill.run());
+            }
+            case SYNC -> {
+                CopyDrill drill = new CopyDrill(options.copySettings()).listener(progress);
+                yield () -> write(drill.run());
+            }
+            case DATABASE -> {
+                DatabaseDrill drill = new DatabaseDrill(options.databaseSettings()).listener(progress);
+                yield () -> write(drill.run());
+            }
+        };
     }
 
-    private Callable<ExitCode> plan(DatabaseDrillSettings settings, DrillProgress progress, Output output) {
-        refusePicture("--workload database; the report has a picture of its own");
-        if (campaign != null) {
-            Campaign plan = new Campaign(settings, campaign, out, progress);
-            return () -> runCampaign(plan, output);
+    /** Only a single drill of the client has a picture. */
+    private void checkPicture() {
+        DrillOptions.Workload workload = options.workload();
+        if (picture != null && workload != DrillOptions.Workload.CLIENT) {
+            throw new IllegalArgumentException("--picture means nothing with --workload " + workload.id()
+                    + "; the report has a picture of its own");
         }
-        checkFolder("report", report);
-        DatabaseDrill drill = new DatabaseDrill(settings).listener(progress);
-        return () -> runDatabase(drill, output);
-    }
-
-    private void refusePicture(String why) {
-        if (picture != null) {
-            throw new IllegalArgumentException("--picture means nothing with " + why);
+        if (picture != null && campaign != null) {
+            throw new IllegalArgumentException(
+                    "--picture means nothing with --campaign; run the one drill that it shall show");
         }
     }
 
@@ -179,49 +182,41 @@ public final class DrillCommand implements Callable<Integer> {
         }
     }
 
-    private ExitCode runCopy(CopyDrill drill, Output output) throws InterruptedException {
-        CopyResult result = drill.run();
-        CopyReport.write(result, report);
-        if (json) {
-            output.json(CopyFacts.of(result, report));
-        } else {
-            print(result.text(), result.settings().command(), output);
-        }
-        return exitCode(List.of(result.verdict().kind()));
-    }
-
-    private ExitCode runDatabase(DatabaseDrill drill, Output output) throws InterruptedException {
-        DatabaseResult result = drill.run();
-        DatabaseReport.write(result, report);
-        if (json) {
-            output.json(DatabaseFacts.of(result, report));
-        } else {
-            print(result.text(), result.settings().command(), output);
-        }
-        return exitCode(List.of(result.verdict().kind()));
-    }
-
-    private void print(String table, String command, Output output) {
-        output.text("\n" + table);
-        output.line("\nReport: " + report.toAbsolutePath().toUri());
-        if (picture != null) {
-            output.line("Picture: " + picture.toAbsolutePath().toUri());
-        }
-        output.line("Again:  " + command.replace("lockstep drill", Output.commandName() + " drill"));
-    }
-
-    private ExitCode runDrill(Drill drill, Output output) throws InterruptedException {
-        DrillResult result = drill.run();
+    private Finished write(DrillResult result) {
         Report.write(result, report);
         if (picture != null) {
             DrillPicture.write(result, picture);
         }
+        return new Finished(
+                result.verdict(),
+                VerdictTable.text(result),
+                result.settings().command(),
+                DrillFacts.of(result, report));
+    }
+
+    private Finished write(CopyResult result) {
+        CopyReport.write(result, report);
+        return new Finished(result.verdict(), result.text(), result.settings().command(), CopyFacts.of(result, report));
+    }
+
+    private Finished write(DatabaseResult result) {
+        DatabaseReport.write(result, report);
+        return new Finished(
+                result.verdict(), result.text(), result.settings().command(), DatabaseFacts.of(result, report));
+    }
+
+    private ExitCode print(Finished drill, Output output) {
         if (json) {
-            output.json(DrillFacts.of(result, report));
+            output.json(drill.facts());
         } else {
-            print(VerdictTable.text(result), result.settings().command(), output);
+            output.text("\n" + drill.table());
+            output.line("\nReport: " + report.toAbsolutePath().toUri());
+            if (picture != null) {
+                output.line("Picture: " + picture.toAbsolutePath().toUri());
+            }
+            output.line("Again:  " + drill.command().replace("lockstep drill", Output.commandName() + " drill"));
         }
-        return exitCode(List.of(result.verdict().kind()));
+        return exitCode(List.of(drill.verdict().kind()));
     }
 
     private ExitCode runCampaign(Campaign plan, Output output) throws InterruptedException {

@@ -1,5 +1,6 @@
 package dev.lockstep.cli.drill;
 
+import dev.lockstep.drill.Anomaly;
 import dev.lockstep.drill.Campaign;
 import dev.lockstep.drill.ClientResult;
 import dev.lockstep.drill.DrillEndpoint;
@@ -104,7 +105,7 @@ record DrillFacts(
         Map<String, Integer> violations = new LinkedHashMap<>();
         client.findings()
                 .forEach(finding -> violations.put(
-                        finding.anomaly().title(), finding.violations().size()));
+                        key(finding.anomaly()), finding.violations().size()));
         Figures figures = client.figures();
         return new ClientFacts(
                 client.name(),
@@ -133,5 +134,23 @@ record DrillFacts(
 
     private static long millis(long nanos) {
         return nanos / 1_000_000;
+    }
+
+    /** These keys are released, so they stay even if the titles in reports change. */
+    private static String key(Anomaly anomaly) {
+        return switch (anomaly) {
+            case OWN_WRITE_NOT_READ -> "own write not read";
+            case READ_WENT_BACK -> "read went back in time";
+            case STALENESS_EXCEEDED -> "staleness bound exceeded";
+            case NEAR_CACHE_TOO_OLD -> "near-cache value too old";
+            case ROLLBACK_NOT_REPORTED -> "rollback not reported";
+            case OLDER_VALUE_RETURNED -> "older value returned";
+            case CONFIRMED_WRITE_LOST -> "confirmed write lost";
+            case LOST_IN_SWITCHOVER -> "lost in a switchover";
+            case LOSS_NOT_REPORTED -> "loss not reported";
+            case LOSS_MADE_UP -> "loss made up";
+            case APPLIED_TWICE -> "applied twice";
+            case VALUE_OUT_OF_NOWHERE -> "value out of nowhere";
+        };
     }
 }

@@ -206,17 +206,17 @@ final class DrillOptions {
     /** Throws an IllegalArgumentException for a value that is out of its range, or that has no meaning for caches. */
     DatabaseDrillSettings databaseSettings() {
         refuseSyncOptions();
-        String instead = "the load is fixed, and the report says what it is";
+        String advice = "the load is fixed, and the report says what it is";
         refuse("--endpoint", endpoint, "leave it out");
-        refuse("--rate", rate, instead);
-        refuse("--threads", threads, instead);
-        refuse("--timeout", timeout, instead);
-        DrillSettings.Topology what = servers();
-        DatabaseDrillSettings settings = DatabaseDrillSettings.random(what, seed == null ? 1 : seed)
+        refuse("--rate", rate, advice);
+        refuse("--threads", threads, advice);
+        refuse("--timeout", timeout, advice);
+        DrillSettings.Topology kind = servers();
+        DatabaseDrillSettings settings = DatabaseDrillSettings.random(kind, seed == null ? 1 : seed)
                 .withServerBin(serverBin)
                 .withDatabase(database());
         settings = duration == null ? settings : settings.withDuration(duration);
-        return faults == null ? settings : settings.withFaults(FaultKind.parse(faults, what));
+        return faults == null ? settings : settings.withFaults(FaultKind.parse(faults, kind));
     }
 
     private DatabaseSetup database() {
@@ -246,13 +246,13 @@ final class DrillOptions {
     }
 
     private void refuseDatabaseOptions() {
-        String instead = "use --workload " + Workload.DATABASE.id();
-        refuse("--database-faults", databaseFaults, instead);
-        refuse("--database-bin", databaseBin, instead);
-        refuse("--database-driver", databaseDriver, instead);
-        refuse("--pgpool-bin", pgpoolBin, instead);
-        refuse("--older-release", olderRelease, instead);
-        refuse("--no-controls", noControls ? true : null, instead);
+        String advice = "use --workload " + Workload.DATABASE.id();
+        refuse("--database-faults", databaseFaults, advice);
+        refuse("--database-bin", databaseBin, advice);
+        refuse("--database-driver", databaseDriver, advice);
+        refuse("--pgpool-bin", pgpoolBin, advice);
+        refuse("--older-release", olderRelease, advice);
+        refuse("--no-controls", noControls ? true : null, advice);
     }
 
     private DrillSettings.Topology servers() {
@@ -260,11 +260,11 @@ final class DrillOptions {
     }
 
     private void refuseSyncOptions() {
-        String instead = workload() == Workload.CLIENT ? "add --workload " + Workload.SYNC.id() : "leave it out";
-        refuse("--source", source, instead);
-        refuse("--target", target, instead);
-        refuse("--keys", keys, instead);
-        refuse("--without-psync", withoutPsync, instead);
+        String advice = workload() == Workload.CLIENT ? "add --workload " + Workload.SYNC.id() : "leave it out";
+        refuse("--source", source, advice);
+        refuse("--target", target, advice);
+        refuse("--keys", keys, advice);
+        refuse("--without-psync", withoutPsync, advice);
     }
 
     /** Throws an IllegalArgumentException for a value that is out of its range, or that has no meaning for a copy. */
@@ -291,22 +291,22 @@ final class DrillOptions {
         return id == null ? null : CopyDrillSettings.Kind.parse(id);
     }
 
-    private void refuse(String option, @Nullable Object value, String instead) {
+    private void refuse(String option, @Nullable Object value, String advice) {
         if (value != null) {
-            throw new IllegalArgumentException(option + " means nothing with --workload " + workload + "; " + instead);
+            throw new IllegalArgumentException(option + " means nothing with --workload " + workload + "; " + advice);
         }
     }
 
     /** Throws an IllegalArgumentException for a value that is out of its range, or that has a meaning only for a copy. */
-    DrillSettings settings(boolean drawn) {
+    DrillSettings settings(boolean isCampaign) {
         refuseDatabaseOptions();
         refuseSyncOptions();
-        DrillSettings.Topology what = servers();
-        boolean story = !drawn && seed == null && duration == null && faults == null;
+        DrillSettings.Topology kind = servers();
+        boolean story = !isCampaign && seed == null && duration == null && faults == null;
         DrillSettings settings =
-                story ? DrillSettings.story(what) : DrillSettings.random(what, seed == null ? 1 : seed);
+                story ? DrillSettings.story(kind) : DrillSettings.random(kind, seed == null ? 1 : seed);
         if (endpoint != null) {
-            if (what != DrillSettings.Topology.ENDPOINT) {
+            if (kind != DrillSettings.Topology.ENDPOINT) {
                 throw new IllegalArgumentException("--endpoint needs --topology endpoint");
             }
             settings = settings.withEndpoint(new DrillEndpoint(endpoint));
@@ -315,7 +315,7 @@ final class DrillOptions {
             settings = settings.withDuration(duration);
         }
         if (faults != null) {
-            Set<FaultKind> kinds = FaultKind.parse(faults, what);
+            Set<FaultKind> kinds = FaultKind.parse(faults, kind);
             if (faults.strip().equals("all")) {
                 kinds.add(FaultKind.PAUSE_APP); // the other workloads lack it
             }

@@ -7,9 +7,9 @@ import java.util.stream.Collectors;
 
 /** Prints a drill's progress on stderr: one line per fault and, on a terminal, a status line below them that is rewritten. */
 final class DrillProgress implements DrillListener {
-    private static final String REWRITE = "\r\033[K";
+    private static final String CLEAR_LINE = "\r\033[K";
     private static final long SECOND = 1_000_000_000;
-    private static final long RARELY = 10;
+    private static final long SECONDS_BETWEEN_LINES = 10;
 
     private final Output output;
     private final boolean terminal = Output.isTerminal(2);
@@ -46,9 +46,9 @@ final class DrillProgress implements DrillListener {
 
     private void status(long atNanos, String text) {
         if (terminal) {
-            output.err().print(REWRITE + text);
+            output.err().print(CLEAR_LINE + text);
             output.err().flush();
-        } else if (atNanos / SECOND - lastPrintedSecond >= RARELY) {
+        } else if (atNanos / SECOND - lastPrintedSecond >= SECONDS_BETWEEN_LINES) {
             lastPrintedSecond = atNanos / SECOND;
             line(text);
         }
@@ -60,6 +60,6 @@ final class DrillProgress implements DrillListener {
     }
 
     private void line(String text) {
-        output.progress(terminal ? REWRITE + text : text);
+        output.progress(terminal ? CLEAR_LINE + text : text);
     }
 }
