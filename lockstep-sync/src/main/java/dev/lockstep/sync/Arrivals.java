@@ -17,19 +17,19 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** Makes the PSYNC connections that fill the spools of a source's shards. Thread-safe. */
-final class Arrivals {
+public final class Arrivals {
 
     private final ServerAccess source;
     private final SourceSettings settings;
 
-    Arrivals(ServerAccess source, String psyncCommand, LongSupplier wallClock) {
+    public Arrivals(ServerAccess source, String psyncCommand, LongSupplier wallClock) {
         this.source = source;
         this.settings = SourceSettings.of(
                         "lockstep-sync", source.deployment().mode() == Deployment.Mode.SENTINEL, wallClock)
                 .with(new PsyncName(psyncCommand));
     }
 
-    PsyncSource of(String shard, Spool spool, SourceListener listener) {
+    public PsyncSource of(String shard, Spool spool, SourceListener listener) {
         return new PsyncSource(source.opener(), source.loop(), nodesOf(shard), spool, settings, listener);
     }
 

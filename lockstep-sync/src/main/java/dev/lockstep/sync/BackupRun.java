@@ -24,7 +24,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** One run of a {@code Backup}: it takes the moments, looks after the recorders, and tidies the folder, each on its own thread. */
-final class BackupRun {
+public final class BackupRun {
     private static final long SECOND = 1_000;
     private static final Duration PATIENCE = Duration.ofMinutes(5);
 
@@ -46,7 +46,7 @@ final class BackupRun {
     private Instant unsettledAt;
     private boolean sound;
 
-    BackupRun(BackupSource source, Archive archive, BackupOptions options, Clock clock) throws IOException {
+    public BackupRun(BackupSource source, Archive archive, BackupOptions options, Clock clock) throws IOException {
         this.source = source;
         this.archive = archive;
         this.options = options;
@@ -67,7 +67,7 @@ final class BackupRun {
                 archive.folder(), options.packs, options.after, options.uploadLag, clock, tidying::delayed);
     }
 
-    void backUp(boolean once) throws IOException, InterruptedException {
+    public void backUp(boolean once) throws IOException, InterruptedException {
         backup.latestTime()
                 .filter(time -> time.isAfter(began.plusSeconds(1)))
                 .ifPresent(

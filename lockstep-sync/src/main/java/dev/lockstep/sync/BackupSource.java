@@ -24,7 +24,7 @@ import java.util.Objects;
 import java.util.stream.Collectors;
 
 /** The deployment of which a backup is made. Thread-safe. */
-final class BackupSource implements AutoCloseable {
+public final class BackupSource implements AutoCloseable {
 
     private final ServerAccess source;
 
@@ -33,7 +33,7 @@ final class BackupSource implements AutoCloseable {
 
     private final BackupOptions options;
 
-    BackupSource(ServerAccess source, BackupOptions options) {
+    public BackupSource(ServerAccess source, BackupOptions options) {
         this.source = source;
         this.streams = source.withOwnLoop("lockstep-source");
         this.options = options;
@@ -64,7 +64,7 @@ final class BackupSource implements AutoCloseable {
     }
 
     /** Checks that a backup can read the source without harming it, and takes the folder. */
-    Archive open(Path folder, Instant now) throws IOException, RetryLaterException, InterruptedException {
+    public Archive open(Path folder, Instant now) throws IOException, RetryLaterException, InterruptedException {
         List<NodeAddress> nodes = shards().stream()
                 .flatMap(shard -> Shards.nodeToReplicate(shard).stream())
                 .toList();

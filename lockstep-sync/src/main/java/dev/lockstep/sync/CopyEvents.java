@@ -7,18 +7,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Passes the events of a copy to the user's listener, and to the log. A listener that throws does no harm. Thread-safe. */
-final class CopyEvents {
+public final class CopyEvents {
 
     private static final Logger LOG = LoggerFactory.getLogger(CopyEvents.class);
 
     private final SyncListener listener;
     private final Set<String> leftOut = ConcurrentHashMap.newKeySet();
 
-    CopyEvents(SyncListener listener) {
+    public CopyEvents(SyncListener listener) {
         this.listener = listener;
     }
 
-    void send(Consumer<SyncListener> event) {
+    public void send(Consumer<SyncListener> event) {
         try {
             event.accept(listener);
         } catch (RuntimeException e) {
@@ -27,14 +27,14 @@ final class CopyEvents {
     }
 
     /** Reports something that the source has beside its keys and that is not copied: once, although every shard has it. */
-    void leftOut(String what) {
+    public void leftOut(String what) {
         if (leftOut.add(what)) {
             LOG.warn("{}", what);
             send(listener -> listener.leftOut(what));
         }
     }
 
-    void keyByKey(String how) {
+    public void keyByKey(String how) {
         LOG.warn("{}", how);
         send(listener -> listener.keyByKey(how));
     }

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param refusal why the source cannot be copied by PSYNC; empty if it can, or if that is not known
  */
-record CopyWay(Kind kind, String refusal) {
+public record CopyWay(Kind kind, String refusal) {
 
     /* Only a refusal that will not pass leads to the weaker way. And a copy that has begun by PSYNC stays with it even then: its
      * user relies on the order of writes, and a right that was taken away can be given back. */
@@ -46,13 +46,12 @@ record CopyWay(Kind kind, String refusal) {
         };
     }
 
-    boolean isKeywise() {
+    public boolean isKeywise() {
         return kind == Kind.KEYWISE;
     }
 
     /** What stands in the way of a copy by PSYNC; null if nothing does, or the copy is made key by key. */
-    @Nullable
-    Finding obstacle(OwnKeys own) {
+    public @Nullable Finding obstacle(OwnKeys own) {
         return switch (kind) {
             case REPLICA, KEYWISE -> null;
             case REPLICA_BEGUN ->
@@ -70,7 +69,7 @@ record CopyWay(Kind kind, String refusal) {
     }
 
     /** Tells the user of a copy key by key why it is one, and what it promises. */
-    Finding warning(News news) {
+    public Finding warning(News news) {
         return new Finding(
                 Weight.WARNING,
                 "The source refuses PSYNC (" + refusal + "), so it is copied key by key. " + news.describe() + ". "

@@ -20,7 +20,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Ends a copy: pauses the source's writes, applies the rest, runs the proof, and hands the target over. */
-final class CutOverRun implements AutoCloseable {
+public final class CutOverRun implements AutoCloseable {
     /* Every write that the source acknowledged is at or below the offsets that were read after the pause began. So a target that
      * has reached them holds everything. The proof checks that before anything is removed.
      *
@@ -33,7 +33,7 @@ final class CutOverRun implements AutoCloseable {
     private static final int COMPARISONS = 3;
 
     /** The running copy. */
-    interface Copy {
+    public interface Copy {
         /** Returns when the target has caught up. */
         void awaitInStep() throws InterruptedException;
 
@@ -52,7 +52,7 @@ final class CutOverRun implements AutoCloseable {
     private boolean keysLeft;
 
     /** @param told receives a line for the user at each step */
-    CutOverRun(
+    public CutOverRun(
             ShardCopies lanes,
             LeaseKeeper keeper,
             CopyContext context,
@@ -71,7 +71,7 @@ final class CutOverRun implements AutoCloseable {
     /** What must stay the same from the beginning of an early comparison to the end of the cut-over. */
     private record Calm(long setbacks, Map<String, String> histories) {}
 
-    CutOver run(Proof proof, Duration hold) throws InterruptedException {
+    public CutOver run(Proof proof, Duration hold) throws InterruptedException {
         copy.awaitInStep();
         pause.checkSentinels();
         for (int attempt = 1; pause.pauses() && proof instanceof EarlyProof early; attempt++) {

@@ -12,13 +12,13 @@ import java.time.Duration;
 import java.time.Instant;
 
 /** Adds an exact moment to a backup that is running, in this process or another. */
-final class ExactMoment {
+public final class ExactMoment {
     private static final long LOOK_MILLIS = 100;
 
     private ExactMoment() {}
 
     /** Returns when the disk has the moment, and all writes up to it. */
-    static void add(BackupSource source, Path folder, String name, Clock clock)
+    public static void add(BackupSource source, Path folder, String name, Clock clock)
             throws IOException, RetryLaterException, InterruptedException {
         BackupFolder backup = BackupFolder.open(folder);
         long patience = BackupFolder.LONGEST_DELAY.toSeconds();

@@ -21,7 +21,7 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** Counts, refuses or removes the selected keys that a target has before a copy or a load. Confined to one thread. */
-final class ExistingKeys {
+public final class ExistingKeys {
 
     /** Counting stops at so many keys. */
     private static final int MOST_COUNTED = 100_000;
@@ -31,13 +31,13 @@ final class ExistingKeys {
     private final TargetNodes primaries;
     private final CopyContext context;
 
-    ExistingKeys(TargetNodes primaries, CopyContext context) {
+    public ExistingKeys(TargetNodes primaries, CopyContext context) {
         this.primaries = primaries;
         this.context = context;
     }
 
     /** How many there are at least. */
-    long roughCount() throws RetryLaterException, InterruptedException {
+    public long roughCount() throws RetryLaterException, InterruptedException {
         return count(MOST_PAGES).keys;
     }
 
@@ -51,7 +51,7 @@ final class ExistingKeys {
         return counted;
     }
 
-    void remove() throws RetryLaterException, InterruptedException {
+    public void remove() throws RetryLaterException, InterruptedException {
         new Sweep(primaries, SlotSets.all(), context.selection()).all(-1);
     }
 
@@ -59,7 +59,7 @@ final class ExistingKeys {
      * @param who the words before "brought them"
      * @param more further advice
      */
-    void requireNone(String who, String more) throws RetryLaterException, InterruptedException {
+    public void requireNone(String who, String more) throws RetryLaterException, InterruptedException {
         Counted counted = count(Integer.MAX_VALUE);
         if (counted.hasLeftovers) {
             context.leftOut()
@@ -98,7 +98,7 @@ final class ExistingKeys {
     }
 
     /** Warns if {@link #wipe} will remove keys that are not selected. */
-    void warnOfWipe() throws InterruptedException {
+    public void warnOfWipe() throws InterruptedException {
         if (context.selection().isAll() || context.own().isNamed()) {
             return;
         }
@@ -128,7 +128,7 @@ final class ExistingKeys {
     }
 
     /** Flushes all databases, unless other copies share the target. */
-    void wipe() throws RetryLaterException, InterruptedException {
+    public void wipe() throws RetryLaterException, InterruptedException {
         ReplicaWait replicated = ReplicaWait.by(primaries, context);
         if (context.own().isNamed()) {
             remove();

@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
  * @param copies its records of all copies into it
  * @param listed its register of named copies
  */
-record KnownDeployment(
+public record KnownDeployment(
         String asTyped,
         DeploymentIdentity identity,
         Set<String> histories,
@@ -84,7 +84,7 @@ record KnownDeployment(
      * Whether a copy came from this deployment: its history continues here, or one of its servers remains. A copy that names no
      * source counts too.
      */
-    boolean isSourceOf(CopyRecord copy) {
+    public boolean isSourceOf(CopyRecord copy) {
         DeploymentIdentity from = copy.source();
         return copy.continues(histories) || from == null || from.isSame(identity);
     }

@@ -11,18 +11,18 @@ import java.util.Objects;
 import java.util.function.Consumer;
 
 /** The files of a load, open from the search for damage to its end. Confined to one thread. */
-final class LoadFiles implements AutoCloseable {
+public final class LoadFiles implements AutoCloseable {
 
     private final List<SoundData> servers;
     private final LoadReport report;
 
-    LoadFiles(List<ServerFiles> servers, LoadReport report) {
+    public LoadFiles(List<ServerFiles> servers, LoadReport report) {
         this.servers = servers.stream().map(SoundData::new).toList();
         this.report = report;
     }
 
     /** The files of the servers at these paths. Of a backup, those of its latest moment. */
-    static List<ServerFiles> at(List<Path> paths, Consumer<String> warnings) {
+    public static List<ServerFiles> at(List<Path> paths, Consumer<String> warnings) {
         return paths.stream()
                 .flatMap(path -> BackupFolder.isOne(path)
                         ? BackupFolder.open(path).latest().files(warnings).stream()
@@ -31,7 +31,7 @@ final class LoadFiles implements AutoCloseable {
     }
 
     /** Reads each server's files up to their first damage. */
-    void read() throws InterruptedException {
+    public void read() throws InterruptedException {
         report.begin(LoadListener.Phase.READ, 0);
         for (SoundData server : servers) {
             server.read(report::advance);
@@ -39,7 +39,7 @@ final class LoadFiles implements AutoCloseable {
         }
     }
 
-    List<Path> damaged() {
+    public List<Path> damaged() {
         return servers.stream()
                 .map(SoundData::damage)
                 .filter(Objects::nonNull)
@@ -47,11 +47,11 @@ final class LoadFiles implements AutoCloseable {
                 .toList();
     }
 
-    List<SoundData> servers() {
+    public List<SoundData> servers() {
         return servers;
     }
 
-    List<String> damage() {
+    public List<String> damage() {
         return servers.stream()
                 .map(SoundData::damage)
                 .filter(Objects::nonNull)
@@ -59,7 +59,7 @@ final class LoadFiles implements AutoCloseable {
                 .toList();
     }
 
-    long bytes() {
+    public long bytes() {
         return servers.stream().mapToLong(SoundData::bytes).sum();
     }
 

@@ -7,7 +7,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /** Tells a {@link LoadListener} of the progress and the warnings of a load. Confined to one thread. */
-final class LoadReport {
+public final class LoadReport {
 
     private static final long EVERY = TimeUnit.MILLISECONDS.toNanos(200);
     /** The texts of failed scripts could be endless. */
@@ -22,12 +22,12 @@ final class LoadReport {
     private long toldAt;
 
     /** @param clock monotonic nanoseconds */
-    LoadReport(LoadListener listener, LongSupplier clock) {
+    public LoadReport(LoadListener listener, LongSupplier clock) {
         this.listener = listener;
         this.clock = clock;
     }
 
-    void begin(LoadListener.Phase next, long bytes) {
+    public void begin(LoadListener.Phase next, long bytes) {
         phase = next;
         total = bytes;
         done = 0;
@@ -35,7 +35,7 @@ final class LoadReport {
     }
 
     /** Returns whether it has told the listener, which is a good time for other checks too. */
-    boolean advance(long bytes) throws InterruptedException {
+    public boolean advance(long bytes) throws InterruptedException {
         done += bytes;
         if (clock.getAsLong() - toldAt < EVERY) {
             return false;
@@ -52,13 +52,13 @@ final class LoadReport {
         listener.progress(phase, done, total);
     }
 
-    void warn(String text) {
+    public void warn(String text) {
         if (warnings.size() < MOST_WARNINGS && warnings.add(text)) {
             listener.warning(text);
         }
     }
 
-    List<String> warnings() {
+    public List<String> warnings() {
         return List.copyOf(warnings);
     }
 }

@@ -20,7 +20,7 @@ import java.lang.ref.Reference;
 import java.time.Duration;
 
 /** Takes a target, checks files against it, and loads them. Serves once. Confined to one thread. */
-final class LoadRun {
+public final class LoadRun {
     /* The target may lose its last writes in a failover, and no command may run twice. So this class then removes the loaded keys,
      * and loads the files again. */
 
@@ -44,14 +44,14 @@ final class LoadRun {
     private final LoadChoices choices;
     private boolean changed;
 
-    LoadRun(CopyOptions options, LoadFiles files, LoadReport report, LoadChoices choices) {
+    public LoadRun(CopyOptions options, LoadFiles files, LoadReport report, LoadChoices choices) {
         this.choices = choices;
         this.options = options;
         this.files = files;
         this.report = report;
     }
 
-    LoadResult run(ServerAccess target, boolean loads) throws InterruptedException {
+    public LoadResult run(ServerAccess target, boolean loads) throws InterruptedException {
 
         CopyContext context =
                 new CopyContext(target, "files", options, report::warn, System::nanoTime, System::currentTimeMillis);

@@ -10,7 +10,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /** The commands that a copy sends, as examples for {@code ACL DRYRUN}. */
-final class NeededRights {
+public final class NeededRights {
 
     private static final int FEW = 5;
 
@@ -26,7 +26,7 @@ final class NeededRights {
             CommandWords.of("EXEC"));
 
     /** One at least of each command that is sent to replicas and has keys, except those that only a server may send. */
-    static final String WRITES = """
+    public static final String WRITES = """
             APPEND k v
             ARDEL k 0 1
             ARDELRANGE k 0 1

@@ -34,7 +34,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Checks both sides before a copy begins, and changes nothing. Confined to one thread. */
-final class PreflightRun {
+public final class PreflightRun {
 
     private static final Logger LOG = LoggerFactory.getLogger(PreflightRun.class);
     private static final long MEASURED_MILLIS = 1_000;
@@ -49,7 +49,7 @@ final class PreflightRun {
     private final ServerAccess target;
     private final LongSupplier wallClock;
 
-    PreflightRun(ServerAccess source, ServerAccess target, CopyOptions options, LongSupplier wallClock) {
+    public PreflightRun(ServerAccess source, ServerAccess target, CopyOptions options, LongSupplier wallClock) {
         this.options = options;
         this.source = source;
         this.target = target;
@@ -57,7 +57,7 @@ final class PreflightRun {
     }
 
     /** Whether the nodes that a copy would replicate from allow that. */
-    PsyncOffer offer() throws InterruptedException {
+    public PsyncOffer offer() throws InterruptedException {
         List<NodeAddress> nodes = source.shardsWithSlots().stream()
                 .flatMap(shard -> Shards.nodeToReplicate(shard).stream())
                 .toList();
@@ -71,7 +71,7 @@ final class PreflightRun {
     }
 
     /** @param memory the target's record of a copy from this source */
-    CopyWay way(PsyncOffer offer, CopyRecord memory) {
+    public CopyWay way(PsyncOffer offer, CopyRecord memory) {
         return CopyWay.of(offer, psync().isRenamed(), memory.lanes());
     }
 
@@ -88,7 +88,7 @@ final class PreflightRun {
      *
      * @throws SyncException if the copy would certainly fail
      */
-    void require(PsyncOffer offer) throws InterruptedException {
+    public void require(PsyncOffer offer) throws InterruptedException {
         checkApart();
         CopyWay way = way(offer, CopyRecord.NOTHING);
         Finding obstacle = way.obstacle(own());
@@ -117,7 +117,7 @@ final class PreflightRun {
     }
 
     /** The thorough checks, which take a second or two. */
-    Preflight run() throws InterruptedException {
+    public Preflight run() throws InterruptedException {
         checkApart();
         try {
             List<NodeAddress> primaries = source.primaries();
@@ -232,7 +232,7 @@ final class PreflightRun {
     }
 
     /** @throws SyncException if a mapping would turn two keys of the source into one */
-    void checkMapping(PsyncOffer offer) throws InterruptedException {
+    public void checkMapping(PsyncOffer offer) throws InterruptedException {
         if (options.selection.map().isNone()) {
             return;
         }
@@ -249,7 +249,7 @@ final class PreflightRun {
     }
 
     /** Refuses a source that is itself a copy of the target, and a target in which another copy is in the way. Returns the source. */
-    KnownDeployment checkOtherCopies() throws InterruptedException {
+    public KnownDeployment checkOtherCopies() throws InterruptedException {
         try {
             KnownDeployment here = KnownDeployment.look(source, OwnKeys.UNNAMED);
             KnownDeployment there = KnownDeployment.look(target, own());

@@ -7,7 +7,7 @@ import dev.lockstep.sync.internal.outlet.CopyRecord;
 import org.jspecify.annotations.Nullable;
 
 /** Decides whether a copy may resume with another selection. That cannot grow, since the target has only the keys selected so far. */
-final class SelectionCheck {
+public final class SelectionCheck {
 
     private SelectionCheck() {}
 
@@ -16,7 +16,7 @@ final class SelectionCheck {
      *
      * @param recorded null if the target has recorded none
      */
-    static @Nullable Finding objection(@Nullable String recorded, Selection now) {
+    public static @Nullable Finding objection(@Nullable String recorded, Selection now) {
         try {
             if (now.onlyExcludesMoreThan(CopyRecord.parseSelection(recorded))) {
                 return null;

@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * The copies of all shards of a source. By PSYNC each has a thread and a spool of its own; key by key one thread copies all.
  * Thread-safe.
  */
-final class ShardCopies implements AutoCloseable {
+public final class ShardCopies implements AutoCloseable {
 
     private final CopyEvents events;
     private final CopyContext context;
@@ -48,7 +48,7 @@ final class ShardCopies implements AutoCloseable {
     private volatile long formerSetbacks;
     private volatile @Nullable KeywiseLane keywise;
 
-    ShardCopies(ServerAccess source, CopyContext context, CopyEvents events) {
+    public ShardCopies(ServerAccess source, CopyContext context, CopyEvents events) {
         this.events = events;
         this.context = context;
         this.source = source;
@@ -63,7 +63,7 @@ final class ShardCopies implements AutoCloseable {
         return source.shards();
     }
 
-    boolean isSharded() {
+    public boolean isSharded() {
         return source.isSharded();
     }
 
@@ -76,7 +76,7 @@ final class ShardCopies implements AutoCloseable {
     }
 
     /** Starts the copy key by key, instead of {@link #resume}. */
-    void beginKeywise(CopyWay way) {
+    public void beginKeywise(CopyWay way) {
         KeywiseLane lane = new KeywiseLane(way, source, context, events);
         keywise = lane;
         all.add(lane);
@@ -98,7 +98,7 @@ final class ShardCopies implements AutoCloseable {
     }
 
     /** A test of whether the target has once held all that the source was last seen to have written. For one thread. */
-    BooleanSupplier inStep(Duration bound) {
+    public BooleanSupplier inStep(Duration bound) {
         KeywiseLane lane = keywise;
         if (lane != null) {
             return lane.inStep(bound);
@@ -145,7 +145,7 @@ final class ShardCopies implements AutoCloseable {
     }
 
     /** Starts the copies of all shards from the target's records. */
-    void resume(List<ShardRecord> records) {
+    public void resume(List<ShardRecord> records) {
         ShardNumbers numbers = ShardNumbers.of(shards(), records);
         String unknown = numbers.unknown();
         if (unknown == null) {
@@ -236,7 +236,7 @@ final class ShardCopies implements AutoCloseable {
         return new SourceNodes(source, ServerAccess.READER, context.patience());
     }
 
-    List<SyncProgress.Lane> progress() {
+    public List<SyncProgress.Lane> progress() {
         List<SyncProgress.Lane> told = new ArrayList<>(
                 all.stream().flatMap(lane -> lane.progress().stream()).toList());
         for (Shard shard : shards()) {
@@ -262,7 +262,7 @@ final class ShardCopies implements AutoCloseable {
     }
 
     /** @throws SyncException if a lane has failed */
-    void throwFailure() {
+    public void throwFailure() {
         for (Lane lane : all) {
             RuntimeException why = lane.failure();
             if (why != null) {

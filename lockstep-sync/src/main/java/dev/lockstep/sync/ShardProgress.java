@@ -8,7 +8,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** The current progress of one source shard's copy. The copy's thread writes it, and any thread may read it. */
-final class ShardProgress implements CopyProgress {
+public final class ShardProgress implements CopyProgress {
 
     private static final long SAMPLE_EVERY = 50_000_000;
     private static final long MILLI = 1_000_000;
@@ -47,7 +47,7 @@ final class ShardProgress implements CopyProgress {
     private @Nullable RuntimeException failure;
 
     /** @param clock monotonic nanoseconds */
-    ShardProgress(String shard, LongSupplier clock, CopyEvents events) {
+    public ShardProgress(String shard, LongSupplier clock, CopyEvents events) {
         this.shard = shard;
         this.clock = clock;
         this.events = events;
@@ -112,7 +112,7 @@ final class ShardProgress implements CopyProgress {
     }
 
     /** As {@link #stream}, for a copy key by key, whose offsets count the bytes of the names of changed keys. */
-    synchronized void marks(long done, long all, long changes, long waitedMillis) {
+    public synchronized void marks(long done, long all, long changes, long waitedMillis) {
         reportedTrouble = phase == SyncProgress.Phase.LIVE ? "" : reportedTrouble;
         units = changes;
         advance(done, all, waitedMillis * MILLI, clock.getAsLong());
@@ -127,7 +127,7 @@ final class ShardProgress implements CopyProgress {
     }
 
     /** The source's primary has written up to this offset; 0 if that is not known. It counts only for a live copy. */
-    synchronized void sourceIsAt(long offset) {
+    public synchronized void sourceIsAt(long offset) {
         sourceOffset = offset;
         if (behindSince == null && phase == SyncProgress.Phase.LIVE && offset > applied) {
             behindSince = clock.getAsLong();
@@ -163,7 +163,7 @@ final class ShardProgress implements CopyProgress {
     }
 
     /** Counts the failures so far. */
-    synchronized long setbacks() {
+    public synchronized long setbacks() {
         return setbacks;
     }
 
@@ -184,16 +184,16 @@ final class ShardProgress implements CopyProgress {
         }
     }
 
-    synchronized @Nullable RuntimeException failure() {
+    public synchronized @Nullable RuntimeException failure() {
         return failure;
     }
 
-    SyncProgress.Lane now() {
+    public SyncProgress.Lane now() {
         return now("");
     }
 
     /** @param otherTrouble is shown unless the copy has reported a trouble itself */
-    synchronized SyncProgress.Lane now(String otherTrouble) {
+    public synchronized SyncProgress.Lane now(String otherTrouble) {
         long lag = switch (phase) {
             case CONNECTING, FULL_COPY -> lagMillis;
             case CATCH_UP, LIVE -> behindSince == null ? 0 : (clock.getAsLong() - behindSince) / MILLI;
@@ -212,7 +212,7 @@ final class ShardProgress implements CopyProgress {
                 trouble.isEmpty() ? otherTrouble : trouble);
     }
 
-    synchronized SyncProgress.Phase phase() {
+    public synchronized SyncProgress.Phase phase() {
         return phase;
     }
 }

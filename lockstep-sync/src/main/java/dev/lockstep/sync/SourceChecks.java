@@ -9,9 +9,9 @@ import java.util.Locale;
 import java.util.Optional;
 
 /** Finds what a copy would do to a primary of the source, and what it needs from it. Pure functions. */
-final class SourceChecks {
+public final class SourceChecks {
 
-    static final String DISKLESS = "repl-diskless-sync";
+    public static final String DISKLESS = "repl-diskless-sync";
 
     /** The smallest backlog that a server keeps. */
     private static final long LEAST_BACKLOG = 16 << 10;
@@ -24,7 +24,7 @@ final class SourceChecks {
      *
      * @param ignored whether the user chose to start anyway
      */
-    static Optional<Finding> memory(ServerFacts server, boolean ignored) {
+    public static Optional<Finding> memory(ServerFacts server, boolean ignored) {
         long limit = server.number("maxmemory");
         long backlog = server.number("repl_backlog_size");
         long used = server.number("used_memory")
@@ -81,7 +81,7 @@ final class SourceChecks {
      * @param known the histories in the target's records
      * @param found whether an earlier run has counted them, and refused
      */
-    static Optional<Finding> loss(List<ServerFacts> servers, List<String> known, boolean found) {
+    public static Optional<Finding> loss(List<ServerFacts> servers, List<String> known, boolean found) {
         if (known.isEmpty() && !found) {
             return Optional.empty();
         }
@@ -102,7 +102,7 @@ final class SourceChecks {
     }
 
     /** A server that is not diskless saves the snapshot before it sends it. If it has replicas, the copy reads from those. */
-    static Optional<Finding> snapshot(ServerFacts server) {
+    public static Optional<Finding> snapshot(ServerFacts server) {
         String diskless = server.config().getOrDefault(DISKLESS, "");
         if (!server.text("rdb_last_bgsave_status").equals("err") || diskless.equals("yes")) {
             return Optional.empty();
@@ -116,7 +116,7 @@ final class SourceChecks {
     }
 
     /** An amount of memory, as text for the user. */
-    static String mib(long bytes) {
+    public static String mib(long bytes) {
         return bytes < 10 << 20
                 ? String.format(Locale.ROOT, "%,d KiB", bytes / 1024)
                 : String.format(Locale.ROOT, "%,d MiB", bytes / (1 << 20));

@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
  * Supervises the copies of a Redis Cluster's shards: starts one for each new shard, and restarts all when the order between their
  * streams is lost. Runs on a thread of its own.
  */
-final class SourceWatch implements AutoCloseable {
+public final class SourceWatch implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(SourceWatch.class);
     private static final long LOOK_MILLIS = 300;
@@ -39,7 +39,7 @@ final class SourceWatch implements AutoCloseable {
         thread.setDaemon(true);
     }
 
-    static SourceWatch start(ShardCopies lanes, CopyContext context) {
+    public static SourceWatch start(ShardCopies lanes, CopyContext context) {
         SourceWatch watch = new SourceWatch(lanes, context);
         watch.thread.start();
         return watch;
@@ -139,7 +139,7 @@ final class SourceWatch implements AutoCloseable {
     }
 
     /** @throws RuntimeException the failure that ended the watching thread */
-    void throwFailure() {
+    public void throwFailure() {
         RuntimeException why = failure;
         if (why != null) {
             throw why;

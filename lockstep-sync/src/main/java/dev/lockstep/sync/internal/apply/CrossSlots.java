@@ -36,7 +36,7 @@ public final class CrossSlots {
      * the transaction. A reader of the target may see one part without the other. */
 
     /** Tracks and commits the parts of one step. */
-    interface Parts {
+    public interface Parts {
         /** Advances to the next part; false if its slot holds it already. */
         boolean next(int slot);
 
@@ -63,7 +63,7 @@ public final class CrossSlots {
         this.slots = slots;
     }
 
-    void apply(Plan.Step.Crossing step, Parts parts) throws RetryLaterException, InterruptedException {
+    public void apply(Plan.Step.Crossing step, Parts parts) throws RetryLaterException, InterruptedException {
         step.effect().acceptAcross(new Effect.AcrossVisitor() {
             @Override
             public void visit(Effect.Relocation relocation) throws RetryLaterException, InterruptedException {

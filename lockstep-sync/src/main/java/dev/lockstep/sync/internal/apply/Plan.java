@@ -9,7 +9,7 @@ import java.util.Map;
  *
  * @param steps none if the unit changes nothing
  */
-record Plan(List<Step> steps) {
+public record Plan(List<Step> steps) {
 
     public sealed interface Step {
 
@@ -20,17 +20,17 @@ record Plan(List<Step> steps) {
         record Crossing(Effect.Across effect, int database) implements Step {}
     }
 
-    Plan {
+    public Plan {
         steps = List.copyOf(steps);
     }
 
     /** The only step of a plan that {@link #isLocal is local}. */
-    Map<Integer, List<TargetCommand>> local() {
+    public Map<Integer, List<TargetCommand>> local() {
         return steps.isEmpty() ? Map.of() : ((Step.Local) steps.get(0)).bySlot();
     }
 
     /** Whether no step concerns several slots. */
-    boolean isLocal() {
+    public boolean isLocal() {
         return steps.isEmpty() || (steps.size() == 1 && steps.get(0) instanceof Step.Local);
     }
 }

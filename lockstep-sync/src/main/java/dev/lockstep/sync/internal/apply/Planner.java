@@ -72,13 +72,13 @@ public final class Planner {
 
     /** Handles commands that sync or the target does not know. */
     @FunctionalInterface
-    interface Others {
+    public interface Others {
         /** Returns whether it has handled the command, which is then skipped. */
         boolean take(int database, CommandWords command) throws RetryLaterException, InterruptedException;
     }
 
     /** @throws OperatorNeededException if the unit has a command that cannot be applied */
-    Plan plan(Unit unit, Others others) throws RetryLaterException, InterruptedException {
+    public Plan plan(Unit unit, Others others) throws RetryLaterException, InterruptedException {
         if (unit.to() > arrived.to()) {
             arrived = arrivals.of(unit.to());
         }
@@ -87,7 +87,7 @@ public final class Planner {
     }
 
     /** Whether it is unknown when the source sent the last planned unit, because it was delayed before it arrived. */
-    boolean isOfUnknownTime() {
+    public boolean isOfUnknownTime() {
         return arrived.at().isEmpty();
     }
 
@@ -108,7 +108,7 @@ public final class Planner {
             this.others = others;
         }
 
-        Plan plan(long sentAt) throws RetryLaterException, InterruptedException {
+        public Plan plan(long sentAt) throws RetryLaterException, InterruptedException {
             for (int i = 0; i < unit.count(); i++) {
                 database = unit.database(i);
                 if (putsLargeValueInPlace(unit.command(i)) || computesFromOwnKeys(unit.command(i))) {

@@ -17,7 +17,7 @@ import java.util.ArrayDeque;
 import org.jspecify.annotations.Nullable;
 
 /** Batches and sends a snapshot's keys or a file's commands to one node, and tracks the replies. Confined to one thread. */
-final class SnapshotWriter {
+public final class SnapshotWriter {
     /* Consecutive plain strings of one slot go into one MSET. Without slots that costs a server half as much as RESTORE. A value
      * that does not fit into memory is streamed into one RESTORE as it is read. */
 
@@ -40,12 +40,12 @@ final class SnapshotWriter {
     private @Nullable SnapshotBatch gathering;
     private int selected;
 
-    SnapshotWriter(TargetNode primary) {
+    public SnapshotWriter(TargetNode primary) {
         this(primary, false);
     }
 
     /** @param mayLackKeys whether it is no failure if a command does not find its key */
-    SnapshotWriter(TargetNode primary, boolean mayLackKeys) {
+    public SnapshotWriter(TargetNode primary, boolean mayLackKeys) {
         this.mayLackKeys = mayLackKeys;
         this.primary = primary;
     }
@@ -102,14 +102,14 @@ final class SnapshotWriter {
     }
 
     /** Sends a command, now or with later ones. */
-    void command(long place, int database, CommandWords words) throws RetryLaterException, InterruptedException {
+    public void command(long place, int database, CommandWords words) throws RetryLaterException, InterruptedException {
         primary.take(1);
         gather(place, database, words);
         flushIfFull();
     }
 
     /** As {@link #command}, but never sends at once. */
-    void gather(long place, int database, CommandWords words) {
+    public void gather(long place, int database, CommandWords words) {
         select(place, database);
         words.writeTo(gathered(place).command(place));
     }
@@ -219,14 +219,14 @@ final class SnapshotWriter {
     }
 
     /** Sends all, selects database 0 again, and waits until everything has been answered. */
-    void end(long place) throws RetryLaterException, InterruptedException {
+    public void end(long place) throws RetryLaterException, InterruptedException {
         select(place, 0);
         flush();
         primary.drain();
     }
 
     /** Releases the unsent bytes. */
-    void discard() {
+    public void discard() {
         if (gathering != null) {
             gathering.discard();
         }

@@ -7,7 +7,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** A command for one database of the target, with the reply that an equal target gives. */
-record TargetCommand(int database, CommandWords words, ExpectedReply expected) {
+public record TargetCommand(int database, CommandWords words, ExpectedReply expected) {
 
     /**
      * A reply that shows that the target differs.
@@ -15,19 +15,18 @@ record TargetCommand(int database, CommandWords words, ExpectedReply expected) {
      * @param why as text for the user
      * @param lacksField whether a field of a hash is missing, which the source may have lacked too
      */
-    record Mismatch(String why, boolean lacksField) {
-        Mismatch(String why) {
+    public record Mismatch(String why, boolean lacksField) {
+        public Mismatch(String why) {
             this(why, false);
         }
     }
 
-    int bytes() {
+    public int bytes() {
         return words.bytes();
     }
 
     /** Null if an equal target may give this reply. */
-    @Nullable
-    Mismatch mismatch(Reply reply) {
+    public @Nullable Mismatch mismatch(Reply reply) {
         if (reply instanceof Reply.Failure failure) {
             return new Mismatch(failure.text());
         }

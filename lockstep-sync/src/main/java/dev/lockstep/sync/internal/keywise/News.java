@@ -26,7 +26,7 @@ public record News(Kind kind, boolean certain, String why) {
         NONE
     }
 
-    static final CommandWords SETTING = CommandWords.of("CONFIG", "GET", "notify-keyspace-events");
+    public static final CommandWords SETTING = CommandWords.of("CONFIG", "GET", "notify-keyspace-events");
 
     private static final ChangeFeed.Listener DEAF = new ChangeFeed.Listener() {
         @Override
@@ -72,12 +72,12 @@ public record News(Kind kind, boolean certain, String why) {
     }
 
     /** The flags in a reply to {@link #SETTING}; null if the server hides them. */
-    static @Nullable String flags(Reply reply) {
+    public static @Nullable String flags(Reply reply) {
         List<Reply> setting = reply.elements();
         return setting.size() == 2 ? setting.get(1).string() : null;
     }
 
-    static boolean tellAll(@Nullable String flags) {
+    public static boolean tellAll(@Nullable String flags) {
         return flags != null && flags.contains("E") && flags.contains("A");
     }
 

@@ -91,7 +91,7 @@ public final class KeyWalk {
         }
     }
 
-    void run() throws RetryLaterException, InterruptedException {
+    public void run() throws RetryLaterException, InterruptedException {
         while (page()) {
             // each page is handled by the step
         }

@@ -51,7 +51,7 @@ public final class ReplicaWait {
     }
 
     /** Sends WAIT, unless one is outstanding. */
-    void ask() {
+    public void ask() {
         if (asked.isEmpty()) {
             for (TargetNode primary : primaries) {
                 int replicas = target.replicas(primary.node());
@@ -61,16 +61,16 @@ public final class ReplicaWait {
         }
     }
 
-    boolean isAsked() {
+    public boolean isAsked() {
         return !asked.isEmpty();
     }
 
-    boolean isAnswered() {
+    public boolean isAnswered() {
         return asked.stream().allMatch(CompletableFuture::isDone);
     }
 
     /** Consumes the replies; true if the replicas hold everything that was written before the WAIT. */
-    boolean take() {
+    public boolean take() {
         boolean all = true;
         for (int i = 0; i < asked.size(); i++) {
             all &= !asked.get(i).isCompletedExceptionally()

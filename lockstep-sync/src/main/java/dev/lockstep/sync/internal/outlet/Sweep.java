@@ -133,7 +133,7 @@ public final class Sweep {
     }
 
     /** Removes the grace from some keys in the selected database of one node. */
-    static void trueTimes(ServerConnection node, TargetNode primary, List<byte[]> keys)
+    public static void trueTimes(ServerConnection node, TargetNode primary, List<byte[]> keys)
             throws RetryLaterException, InterruptedException {
         times(node, primary, -1, keys, Sweep::withoutGrace);
     }

@@ -94,7 +94,7 @@ public final class SourceNodes implements AutoCloseable {
      *
      * @throws RetryLaterException if it cannot be connected to, or no primary is known
      */
-    ServerConnection of(String name) throws RetryLaterException, InterruptedException {
+    public ServerConnection of(String name) throws RetryLaterException, InterruptedException {
         Shard shard = source.shard(name);
         Node primary = shard == null ? null : shard.primary();
         if (primary == null || !primary.reachable()) {
@@ -113,7 +113,7 @@ public final class SourceNodes implements AutoCloseable {
         return connection;
     }
 
-    Deployment deployment() {
+    public Deployment deployment() {
         return source.deployment();
     }
 
