@@ -74,8 +74,17 @@ class ArchitectureTest {
                     && (type.isEnum() || type.isRecord() || type.isAssignableTo(Throwable.class)));
     private static final String SYNC_ROOMS =
             "No other module names `dev.lockstep.sync.internal`. Each of its packages uses only"
-                    + " itself and those named after it: `load`, `backup`, `shard`, `keywise`, `apply`, `custody`, `archive`, `file`, `source`, `outlet`,"
-                    + " `spool`, `server`, `command`, `rdb`, `key`, `trouble`.";
+                    + " itself and those named after it: `copy`, `preflight`, `psync`, `keywise`, `load`, `backup`, `copier`, `apply`, `archive`,"
+                    + " `file`, `source`, `outlet`, `spool`, `server`, `command`, `rdb`, `key`, `trouble`.";
+    private static final String SYNC_JOBS =
+            "The jobs of `sync` do not name each other: `preflight`, `psync`, `keywise`, `load`, `backup`.";
+    private static final DescribedPredicate<JavaClass> SYNC_WORDS = describe(
+            "an exception, an enum, a record or an interface of sync's API",
+            type -> type.getPackageName().equals("dev.lockstep.sync")
+                    && (type.isEnum()
+                            || type.isRecord()
+                            || type.isInterface()
+                            || type.isAssignableTo(Throwable.class)));
     private static final String SYNC_API = "Sync SyncSettings SyncListener SyncProgress SyncException SyncMeters"
             + " Preflight Proof CutOver Existing Verify VerifyListener VerifyProgress VerifyResult Difference Part"
             + " Load LoadListener LoadResult Backup BackupListener BackupListing BackupState Restore FileCheck FolderCheck";
@@ -173,23 +182,33 @@ class ArchitectureTest {
                 CLIENT_ROOMS,
                 () -> roomsKeepTheirOrder(
                         CLIENT_ROOMS, CLIENT_WORDS.or(resideInAPackage("dev.lockstep.client.lettuce"))));
-        rules.put(SYNC_ROOMS, () -> roomsKeepTheirOrder(SYNC_ROOMS, DescribedPredicate.alwaysFalse()));
+        rules.put(SYNC_ROOMS, () -> roomsKeepTheirOrder(SYNC_ROOMS, SYNC_WORDS));
         rules.put(
-                "The API of `sync` is a fixed list of types. Its other public types outside `internal` are deprecated.",
+                SYNC_JOBS,
+                () -> slices().matching("dev.lockstep.sync.internal.(*)")
+                        .that(describe("are jobs", job -> quoted(SYNC_JOBS).contains(job.getNamePart(1))))
+                        .should()
+                        .notDependOnEachOther()
+                        .check(CODE));
+        rules.put(
+                "The API of `sync` is a fixed list of types. Its other public types outside `internal` are deprecated, and `dev.lockstep.sync` hides none.",
                 () -> assertThat(CODE.stream()
                                 .filter(type -> type.getPackageName().startsWith("dev.lockstep.sync")
                                         && !type.getPackageName().contains(".internal")
                                         && type.isTopLevelClass()
-                                        && type.getModifiers().contains(JavaModifier.PUBLIC)
+                                        && !type.getSimpleName().equals("package-info")
+                                        && (type.getModifiers().contains(JavaModifier.PUBLIC)
+                                                || type.getPackageName().equals("dev.lockstep.sync"))
                                         && !type.isAnnotatedWith(Deprecated.class))
                                 .map(JavaClass::getSimpleName))
                         .containsExactlyInAnyOrderElementsOf(words(SYNC_API)));
         rules.put(
-                "No package cycles, except that the internal packages of `client` may name the exceptions, enums and records of its API.",
+                "No package cycles, except that internal packages may name the exceptions, enums and records of their API; in `sync` also its interfaces.",
                 holds(slices().matching("dev.lockstep.(**)")
                         .should()
                         .beFreeOfCycles()
-                        .ignoreDependency(resideInAPackage("dev.lockstep.client.internal.."), CLIENT_WORDS)));
+                        .ignoreDependency(resideInAPackage("dev.lockstep.client.internal.."), CLIENT_WORDS)
+                        .ignoreDependency(resideInAPackage("dev.lockstep.sync.internal.."), SYNC_WORDS)));
         rules.put(
                 "No more than 10 files of a module name each other in a circle.",
                 () -> SourceGraph.ofModules()

@@ -7,6 +7,7 @@ import dev.lockstep.sync.internal.file.FileSearch;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.file.SoundData;
 import dev.lockstep.sync.internal.load.Findings;
+import dev.lockstep.sync.internal.load.LoadReport;
 import dev.lockstep.sync.internal.load.TargetLoad;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.nio.file.Files;

@@ -2,6 +2,9 @@ package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.load.LoadChoices;
+import dev.lockstep.sync.internal.load.LoadFiles;
+import dev.lockstep.sync.internal.load.LoadReport;
+import dev.lockstep.sync.internal.load.LoadRun;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;

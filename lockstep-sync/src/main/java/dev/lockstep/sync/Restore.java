@@ -6,6 +6,8 @@ import dev.lockstep.sync.internal.archive.MomentChoice;
 import dev.lockstep.sync.internal.archive.PlainFolder;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.file.SoundData;
+import dev.lockstep.sync.internal.load.LoadFiles;
+import dev.lockstep.sync.internal.load.LoadReport;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.SlotRange;

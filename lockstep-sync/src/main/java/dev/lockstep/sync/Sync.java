@@ -1,11 +1,19 @@
 package dev.lockstep.sync;
 
+import dev.lockstep.sync.internal.copier.CopyEvents;
+import dev.lockstep.sync.internal.copy.CutOverRun;
+import dev.lockstep.sync.internal.copy.ShardCopies;
+import dev.lockstep.sync.internal.copy.SourcePause;
+import dev.lockstep.sync.internal.copy.SourceWatch;
+import dev.lockstep.sync.internal.copy.TargetPreparation;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.LeaseKeeper;
+import dev.lockstep.sync.internal.preflight.CopyWay;
+import dev.lockstep.sync.internal.preflight.KnownDeployment;
+import dev.lockstep.sync.internal.preflight.PreflightRun;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.source.PsyncOffer;
-import dev.lockstep.sync.internal.source.SourcePause;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;

@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.KeyPlaces;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.RespSocket;
+import dev.lockstep.sync.internal.preflight.NeededRights;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -1,7 +1,7 @@
 /**
- * Applies the snapshot and the stream to the target: each change exactly once.
+ * Puts snapshots, values and commands into a target, for copies and for loads.
  *
- * <p>Knows which keys are in doubt, and copies them one by one. Does not know why a copy begins or ends.
+ * <p>Does not know where they come from.
  */
 @NullMarked
 package dev.lockstep.sync.internal.apply;

@@ -1,4 +1,6 @@
-/** Receives the shards of a source and asks for its moments, for a backup. */
+/**
+ * Records a source into a folder: it receives the shards, takes the moments, and deletes what is old.
+ */
 @NullMarked
 package dev.lockstep.sync.internal.backup;
 

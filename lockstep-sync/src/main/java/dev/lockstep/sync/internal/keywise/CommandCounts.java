@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.keywise;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.CommandStats;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.source.ChangeDetection;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
@@ -42,7 +43,7 @@ record CommandCounts(Map<String, Long> calls) {
     }
 
     /** What the commands since an earlier reading of the same server may have changed, beyond what such a feed tells. */
-    Set<Untold> since(CommandCounts before, News.Kind feed) {
+    Set<Untold> since(CommandCounts before, ChangeDetection.Kind feed) {
         if (wereReset(before)) {
             return Set.of(Untold.EVERYTHING);
         }
@@ -53,11 +54,11 @@ record CommandCounts(Map<String, Long> calls) {
                 boolean flush = command.equals("flushdb") || command.equals("flushall");
                 if (command.equals("swapdb")) {
                     untold.add(Untold.EVERYTHING);
-                } else if (flush && feed != News.Kind.TRACKING) {
+                } else if (flush && feed != ChangeDetection.Kind.TRACKING) {
                     untold.add(Untold.FLUSH);
                 } else if (command.startsWith("x") && !HARMLESS_TO_GROUPS.contains(command)) {
                     untold.add(Untold.STREAMS);
-                } else if (command.equals("pfcount") && feed != News.Kind.TRACKING) {
+                } else if (command.equals("pfcount") && feed != ChangeDetection.Kind.TRACKING) {
                     untold.add(Untold.HYPERLOGLOGS);
                 } else if (CHANGE_FUNCTIONS.contains(name)) {
                     untold.add(Untold.FUNCTIONS);

@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.keywise.CommandCounts.Untold;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
 import dev.lockstep.sync.internal.server.ChangeFeed;
+import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import java.util.ArrayList;
@@ -34,7 +35,7 @@ final class Coverage implements AutoCloseable {
     private final Marks marks;
     private final QuietKeys quiet;
     private final RoundPlan plan;
-    private final News.Kind kind;
+    private final ChangeDetection.Kind kind;
     private final List<NodeFeeds> feeds = new ArrayList<>();
     private final boolean certain;
     private List<CommandCounts> counts = List.of();
@@ -43,7 +44,7 @@ final class Coverage implements AutoCloseable {
     /** @param databases the source's databases of which the target may have keys; the session adds to them */
     Coverage(
             SourcePrimaries source,
-            News news,
+            ChangeDetection news,
             KeywiseCopy.Setup setup,
             Marks marks,
             QuietKeys quiet,
@@ -57,10 +58,10 @@ final class Coverage implements AutoCloseable {
         this.plan = plan;
         this.kind = news.kind();
         this.certain = news.certain();
-        this.trust = kind == News.Kind.NONE ? Trust.NONE : news.certain() ? Trust.BELIEVED : Trust.UNPROVEN;
-        for (NodeAddress node : kind == News.Kind.NONE ? List.<NodeAddress>of() : source.addresses()) {
+        this.trust = kind == ChangeDetection.Kind.NONE ? Trust.NONE : news.certain() ? Trust.BELIEVED : Trust.UNPROVEN;
+        for (NodeAddress node : kind == ChangeDetection.Kind.NONE ? List.<NodeAddress>of() : source.addresses()) {
             feeds.add(new NodeFeeds(
-                    listener -> kind == News.Kind.TRACKING
+                    listener -> kind == ChangeDetection.Kind.TRACKING
                             ? ChangeFeed.tracking(setup.source(), node, listener)
                             : ChangeFeed.events(setup.source(), node, listener),
                     marks,
@@ -108,9 +109,11 @@ final class Coverage implements AutoCloseable {
 
     /** Reads the counters, and marks what they show. Returns whether libraries of functions may have changed. */
     boolean count() throws RetryLaterException, InterruptedException {
-        if (kind == News.Kind.EVENTS
+        if (kind == ChangeDetection.Kind.EVENTS
                 && certain
-                && !source.askAll(News.SETTING).stream().map(News::flags).allMatch(News::tellAll)) {
+                && !source.askAll(ChangeDetection.SETTING).stream()
+                        .map(ChangeDetection::flags)
+                        .allMatch(ChangeDetection::tellAll)) {
             throw new RetryLaterException("the source's notify-keyspace-events does not hold E and A any more");
         }
         List<CommandCounts> before = counts;

@@ -35,7 +35,7 @@ final class KeyCopier {
     private final Marks marks;
     private final Digests digests;
     private final QuietKeys quiet;
-    private final Pace pace;
+    private final ReadPace pace;
     private final StuckKeys stuck;
 
     KeyCopier(
@@ -44,7 +44,7 @@ final class KeyCopier {
             KeywiseCopy.Setup setup,
             Marks marks,
             QuietKeys quiet,
-            Pace pace,
+            ReadPace pace,
             StuckKeys stuck) {
         this.reader = reader;
         this.writer = writer;

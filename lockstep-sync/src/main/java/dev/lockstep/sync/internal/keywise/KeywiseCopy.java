@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.Throttle;
 import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -98,7 +99,7 @@ public final class KeywiseCopy implements Runnable {
                 TargetNodes target = setup.context().connect()) {
             formerWriters.replaceBy(target);
             source.connect();
-            News news = News.offeredBy(setup.source(), source.addresses());
+            ChangeDetection news = ChangeDetection.offeredBy(setup.source(), source.addresses());
             setup.progress().news(news);
             marks.everything();
             KeywiseSession session = new KeywiseSession(setup, source, target, news, marks, stuck, requests);

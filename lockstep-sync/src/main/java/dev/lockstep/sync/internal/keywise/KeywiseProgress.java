@@ -1,13 +1,14 @@
 package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.source.ChangeDetection;
 import org.jspecify.annotations.Nullable;
 
 /** Receives the progress of a copy key by key, on that copy's thread. */
 public interface KeywiseProgress {
 
     /** A session has found out how it learns of changes. */
-    void news(News news);
+    void news(ChangeDetection news);
 
     /** A round has found changes of which the feeds did not tell. From now on rounds follow each other. */
     void untold(String example);

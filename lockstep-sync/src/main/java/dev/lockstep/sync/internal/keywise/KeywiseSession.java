@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.outlet.Evictions;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
+import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -46,11 +47,11 @@ final class KeywiseSession implements AutoCloseable {
     private final RoundPlan plan = new RoundPlan();
     private final TargetStore store;
     private final Evictions evictions;
-    private final Pace pace;
+    private final ReadPace pace;
     private final ValueReader reader;
     private final ValueWriter writer;
     private final KeyCopier copier;
-    private final KeywiseGuard guard;
+    private final SourceKeyChecks guard;
     private final KeywiseRecords records;
     private final Coverage coverage;
     private final Settlements settlements;
@@ -73,7 +74,7 @@ final class KeywiseSession implements AutoCloseable {
             KeywiseCopy.Setup setup,
             SourcePrimaries source,
             TargetNodes target,
-            News news,
+            ChangeDetection news,
             Marks marks,
             StuckKeys stuck,
             Set<CompletableFuture<Void>> requests) {
@@ -84,12 +85,12 @@ final class KeywiseSession implements AutoCloseable {
         this.marks = marks;
         this.store = new TargetStore(target);
         this.evictions = new Evictions(target, new CopyNotes(store, KeywiseRecords.LANE));
-        this.pace = new Pace(setup.throttle());
+        this.pace = new ReadPace(setup.throttle());
         this.reader = new ValueReader(source);
         QuietKeys quiet = new QuietKeys(setup.heapBytes() / 32);
         this.writer = new ValueWriter(target, context);
         this.copier = new KeyCopier(reader, writer, setup, marks, quiet, pace, stuck);
-        this.guard = new KeywiseGuard(source, reader, target, store, setup);
+        this.guard = new SourceKeyChecks(source, reader, target, store, setup);
         this.records = new KeywiseRecords(target, store, context);
         this.coverage = new Coverage(source, news, setup, marks, quiet, plan, databases);
         this.settlements = new Settlements(requests, plan, marks);

@@ -24,7 +24,7 @@ final class Round {
     /** Receives each database in which the walk over the target meets a key. */
     private final Set<Integer> databases;
 
-    private final Pace pace;
+    private final ReadPace pace;
     private final long movesBefore;
     private final boolean beganAtRest;
     private final KeyWalk ofTarget;
@@ -38,7 +38,7 @@ final class Round {
             ValueReader reader,
             TargetNodes target,
             Selection selection,
-            Pace pace,
+            ReadPace pace,
             Set<Integer> databases)
             throws RetryLaterException, InterruptedException {
         this.source = source;

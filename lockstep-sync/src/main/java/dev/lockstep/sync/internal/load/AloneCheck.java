@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.load;
 
-import dev.lockstep.sync.internal.apply.FilePlanner;
 import dev.lockstep.sync.internal.apply.SnapshotKeys;
 import dev.lockstep.sync.internal.command.AllowedLosses;
 import dev.lockstep.sync.internal.command.CommandWords;

@@ -1,7 +1,5 @@
 package dev.lockstep.sync.internal.load;
 
-import dev.lockstep.sync.internal.apply.FileCommands;
-import dev.lockstep.sync.internal.apply.FilePlanner;
 import dev.lockstep.sync.internal.command.AllowedLosses;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;

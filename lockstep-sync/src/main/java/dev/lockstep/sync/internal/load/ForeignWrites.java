@@ -2,7 +2,6 @@ package dev.lockstep.sync.internal.load;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.apply.FileCommands;
 import dev.lockstep.sync.internal.apply.Rehearsal;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;

@@ -48,9 +48,9 @@ public final class PsyncSource implements AutoCloseable {
 
     private volatile SourceState state = new SourceState.Connecting(0, "");
 
-    private final SourceConnection.Owner owner = new SourceConnection.Owner() {
+    private final PsyncConnection.Owner owner = new PsyncConnection.Owner() {
         @Override
-        public boolean has(SourceConnection one) {
+        public boolean has(PsyncConnection one) {
             return one == connection;
         }
 
@@ -101,7 +101,7 @@ public final class PsyncSource implements AutoCloseable {
     };
 
     // Confined to the event loop.
-    private @Nullable SourceConnection connection;
+    private @Nullable PsyncConnection connection;
     private int failures;
 
     /** @param nodes asked before each attempt */
@@ -132,7 +132,7 @@ public final class PsyncSource implements AutoCloseable {
     /** Closes the current connection, and chooses a node again. */
     public void reconnect(String why) {
         loop.execute(() -> {
-            SourceConnection present = connection;
+            PsyncConnection present = connection;
             if (present != null) {
                 present.lost(why);
             }
@@ -165,7 +165,7 @@ public final class PsyncSource implements AutoCloseable {
 
     /** Closes the connection, if there is one, and discards its incomplete snapshot. */
     private void leave(String why) {
-        SourceConnection present = connection;
+        PsyncConnection present = connection;
         connection = null;
         if (present != null) {
             present.end(why);
@@ -190,7 +190,7 @@ public final class PsyncSource implements AutoCloseable {
             unknown("no node of the shard is known to be reachable");
             return;
         }
-        SourceConnection next = new SourceConnection(node, loop, spool, settings, listener, owner);
+        PsyncConnection next = new PsyncConnection(node, loop, spool, settings, listener, owner);
         connection = next;
         opener.open(loop, node, settings.name(), next).whenComplete((link, failure) -> {
             if (failure != null) {

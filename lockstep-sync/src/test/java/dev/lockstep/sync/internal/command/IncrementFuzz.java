@@ -2,10 +2,10 @@ package dev.lockstep.sync.internal.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.sync.internal.apply.FilePlanner;
 import dev.lockstep.sync.internal.file.FuzzTarget;
 import dev.lockstep.sync.internal.file.SoundData;
 import dev.lockstep.sync.internal.file.SoundFile;
+import dev.lockstep.sync.internal.load.FilePlanner;
 import dev.lockstep.sync.internal.load.TargetLoad;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.sync.internal.rdb.ProvisionalTimes;

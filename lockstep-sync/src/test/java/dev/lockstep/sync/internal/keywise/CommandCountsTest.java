@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.internal.keywise.CommandCounts.Untold;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.source.ChangeDetection;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -23,17 +24,17 @@ class CommandCountsTest {
     @Test
     void eachFeedHasItsOwnSilences() {
         CommandCounts after = counts(2, "flushdb", "pfcount", "xadd", "function|list");
-        assertThat(after.since(counts(1), News.Kind.TRACKING)).isEmpty();
-        assertThat(after.since(counts(1), News.Kind.EVENTS)).containsOnly(Untold.FLUSH, Untold.HYPERLOGLOGS);
-        assertThat(counts(2, "xgroup|setid", "function|load").since(counts(1), News.Kind.TRACKING))
+        assertThat(after.since(counts(1), ChangeDetection.Kind.TRACKING)).isEmpty();
+        assertThat(after.since(counts(1), ChangeDetection.Kind.EVENTS)).containsOnly(Untold.FLUSH, Untold.HYPERLOGLOGS);
+        assertThat(counts(2, "xgroup|setid", "function|load").since(counts(1), ChangeDetection.Kind.TRACKING))
                 .containsOnly(Untold.STREAMS, Untold.FUNCTIONS);
-        assertThat(counts(2, "swapdb").since(counts(1, "swapdb"), News.Kind.TRACKING))
+        assertThat(counts(2, "swapdb").since(counts(1, "swapdb"), ChangeDetection.Kind.TRACKING))
                 .isEmpty();
     }
 
     @Test
     void countersThatWereResetHideAnything() {
-        assertThat(counts(1).since(counts(9), News.Kind.TRACKING)).containsOnly(Untold.EVERYTHING);
+        assertThat(counts(1).since(counts(9), ChangeDetection.Kind.TRACKING)).containsOnly(Untold.EVERYTHING);
     }
 
     @Test

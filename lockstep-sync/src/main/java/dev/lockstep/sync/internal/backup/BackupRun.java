@@ -1,0 +1,240 @@
+package dev.lockstep.sync.internal.backup;
+
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.archive.Archive;
+import dev.lockstep.sync.internal.archive.BackupFolder;
+import dev.lockstep.sync.internal.archive.ClosedFiles;
+import dev.lockstep.sync.internal.archive.Moment;
+import dev.lockstep.sync.internal.archive.MomentLog;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.io.IOException;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** One run of a {@code Backup}: it takes the moments, looks after the recorders, and tidies the folder, each on its own thread. */
+public final class BackupRun {
+    private static final long SECOND = 1_000;
+    private static final Duration PATIENCE = Duration.ofMinutes(5);
+
+    private final BackupSource source;
+    private final Archive archive;
+    private final BackupOptions options;
+    private final Clock clock;
+    private final Instant began;
+    private final BackupWarnings warnings;
+    private final MomentLog log;
+    private final Incidents incidents;
+    private final Recorders recorders;
+    private final Closing closing;
+    private final Tidying tidying;
+    private final ClosedFiles closed;
+    private final Set<String> reportedDamage = new HashSet<>();
+    private BackupFolder backup;
+    private Instant reportedGap;
+    private Instant unsettledAt;
+    private boolean sound;
+
+    public BackupRun(BackupSource source, Archive archive, BackupOptions options, Clock clock) throws IOException {
+        this.source = source;
+        this.archive = archive;
+        this.options = options;
+        this.clock = clock;
+        this.warnings = new BackupWarnings(options.listener::warning);
+        this.began = clock.instant();
+        this.reportedGap = began;
+        this.unsettledAt = began;
+        this.backup = BackupFolder.open(archive.folder());
+        this.log = new MomentLog(archive);
+        this.incidents = new Incidents(backup);
+        Recorder.Context context = new Recorder.Context(
+                archive, options.every, clock, incidents, source.names(), options.listener::event, this::warn);
+        this.recorders = new Recorders(context, source.streams(clock));
+        this.closing = new Closing(log, recorders, options.uploadLag, began);
+        this.tidying = new Tidying(context, log, options.deletes);
+        this.closed = new ClosedFiles(
+                archive.folder(), options.packs, options.after, options.uploadLag, clock, tidying::delayed);
+    }
+
+    public void backUp(boolean once) throws IOException, InterruptedException {
+        backup.latestTime()
+                .filter(time -> time.isAfter(began.plusSeconds(1)))
+                .ifPresent(
+                        time -> options.listener.warning(
+                                "The backup has moments up to " + time
+                                        + ", which is in the future. Check the clock. The latest moment is the one that was taken last"));
+        Thread moments = new Thread(this::takeMoments, "lockstep-moments");
+        Thread tidy = new Thread(this::keepTidying, "lockstep-tidy");
+        try {
+            moments.start();
+            for (long since = clock.millis(); !(turn() && once); since = clock.millis()) {
+                if (tidy.getState() == Thread.State.NEW) { // only now are the runs known that it must spare
+                    tidy.start();
+                }
+                if (!moments.isAlive() || tidy.getState() == Thread.State.TERMINATED || recorders.hasOneDied()) {
+                    throw new SyncException(
+                            "A thread of the backup has failed with the error that is printed above. Start the backup again: it continues");
+                }
+                if (once && warnings.haveLasted(PATIENCE, clock.instant())) {
+                    throw new SyncException(
+                            "The backup was held up for five minutes, and has no new moment. Its warnings say why");
+                }
+                rest(once ? SECOND / 4 : SECOND, since);
+            }
+        } finally {
+            Thread.interrupted(); // each step below must be waited for
+            for (Thread thread : List.of(moments, tidy)) {
+                thread.interrupt();
+                thread.join();
+            }
+            recorders.endAll();
+            if (!once) {
+                tryTo(this::end);
+            }
+        }
+        end();
+    }
+
+    /** Puts the last moments on the disk, and hands the last files on. */
+    private void end() throws IOException, InterruptedException {
+        log.close();
+        backup = backup.reopen();
+        backup.force(); // a recorder that has failed has not closed its increment
+        incidents.name(backup, archive.folder(), Instant.MAX, options.listener::warning);
+        tidying.spare(recorders.runs(), backup.latestOf(archive.session()).isEmpty());
+        tidying.turn(closed);
+    }
+
+    /** Each turn reads what describes the whole folder, so a large one gets fewer turns. */
+    private void rest(long leastMillis, long turnBegan) throws InterruptedException {
+        Thread.sleep(Math.max(leastMillis, Math.min(10 * SECOND, 10 * (clock.millis() - turnBegan))));
+    }
+
+    /** Returns whether the folder has a sound moment of this process, later than the snapshots that were due at its start. */
+    private boolean turn() throws InterruptedException {
+        try {
+            backup = backup.reopen();
+        } catch (OperatorNeededException e) {
+            warn(String.valueOf(e.getMessage()));
+            return false;
+        }
+        recorders.turn(source.shards(), backup);
+        Instant now = clock.instant();
+        Instant latest = backup.latestOf(archive.session()).orElse(null);
+        report(latest, now);
+        try {
+            closing.turn(backup, now);
+            incidents.name(backup, archive.folder(), now, options.listener::warning);
+        } catch (IOException e) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
+            }
+            warn("The moments of the backup cannot be written: " + e.getMessage());
+        }
+        tidying.spare(
+                recorders.runs(),
+                incidents.hasUnnamed()
+                        || (latest == null
+                                && began.plus(BackupFolder.LONGEST_DELAY).isAfter(now)));
+        unsettledAt = recorders.areSettled() && !unsettledAt.isAfter(now) ? unsettledAt : now;
+        return latest != null && latest.isAfter(unsettledAt);
+    }
+
+    private void report(@Nullable Instant latest, Instant now) {
+        boolean isSound =
+                latest != null && latest.plus(BackupFolder.LONGEST_DELAY).isAfter(now);
+        if (isSound && !sound) {
+            options.listener.event("The backup is sound up to " + latest + ", and follows the source");
+        } else if (!isSound
+                && (latest != null
+                        || unsettledAt.plus(BackupFolder.LONGEST_DELAY).isBefore(now))) {
+            warn("The backup has had no sound moment since " + (latest != null ? latest : "its start"));
+        }
+        sound = isSound;
+        for (String damage : backup.damage()) {
+            if (reportedDamage.add(damage)) {
+                warn(damage + ". The moments that need it cannot be restored");
+            }
+        }
+        for (BackupFolder.Gap gap : backup.gaps()) {
+            if (latest != null && gap.to().isAfter(reportedGap) && !gap.to().isAfter(latest)) {
+                reportedGap = gap.to();
+                warn("The backup has a gap from " + gap.from() + " to " + gap.to() + ", because " + gap.why());
+            }
+        }
+    }
+
+    private void warn(String text) {
+        warnings.add(text, clock.instant());
+    }
+
+    private void takeMoments() {
+        Instant lastExact = began;
+        try (MomentSource moments = source.moments(clock)) {
+            while (true) {
+                try {
+                    Moment moment = moments.nextByClock();
+                    tidying.clockIsAhead(moments.clockAhead(moment));
+                    incidents.see(moment);
+                    log.add(moment);
+                    if (options.momentEvery != null
+                            && Duration.between(lastExact, moment.time()).abs().compareTo(options.momentEvery) >= 0) {
+                        lastExact = moment.time();
+                        addExact(moments);
+                    }
+                } catch (RetryLaterException | IOException | RuntimeException e) {
+                    if (Thread.interrupted()) {
+                        return;
+                    }
+                    log.miss(String.valueOf(e.getMessage()));
+                    warn("The backup has no moment for now, because " + e.getMessage());
+                }
+            }
+        } catch (InterruptedException e) {
+            // the backup ends
+        }
+    }
+
+    private void addExact(MomentSource moments) throws InterruptedException {
+        try {
+            Moment moment = moments.exact();
+            MomentLog.addNamed(archive.folder(), MomentLog.nameOf(MomentLog.AUTO, moment.time()), moment, null);
+        } catch (RetryLaterException | IOException | OperatorNeededException e) {
+            warn("An exact moment is left out, because " + e.getMessage());
+        }
+    }
+
+    private void keepTidying() {
+        try {
+            Thread.sleep(SECOND); // the recorders first give the runs that they continue new indexes
+            while (true) {
+                long since = clock.millis();
+                rest(tryTo(() -> tidying.turn(closed)) ? 2 * SECOND : 15 * SECOND, since);
+            }
+        } catch (InterruptedException e) {
+            // the backup ends
+        }
+    }
+
+    private interface Step {
+        void run() throws IOException, InterruptedException;
+    }
+
+    private boolean tryTo(Step tidy) throws InterruptedException {
+        try {
+            tidy.run();
+            return true;
+        } catch (IOException | OperatorNeededException e) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
+            }
+            warn("A file of the backup could not be deleted, packed or handed on: " + e.getMessage());
+            return false;
+        }
+    }
+}

@@ -1,0 +1,113 @@
+package dev.lockstep.sync.internal.backup;
+
+import dev.lockstep.sync.Preflight;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.archive.Archive;
+import dev.lockstep.sync.internal.outlet.DeploymentIdentity;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.sync.internal.server.Shards;
+import dev.lockstep.sync.internal.source.PsyncName;
+import dev.lockstep.sync.internal.source.PsyncOffer;
+import dev.lockstep.sync.internal.source.PsyncSources;
+import dev.lockstep.sync.internal.source.SourceChecks;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Shard;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Instant;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Collectors;
+
+/** The deployment of which a backup is made. Thread-safe. */
+public final class BackupSource implements AutoCloseable {
+
+    private final ServerAccess source;
+
+    /** Writes the spools. A slow disk must not delay the answers for a moment. */
+    private final ServerAccess streams;
+
+    private final BackupOptions options;
+
+    public BackupSource(ServerAccess source, BackupOptions options) {
+        this.source = source;
+        this.streams = source.withOwnLoop("lockstep-source");
+        this.options = options;
+    }
+
+    List<Shard> shards() {
+        return source.shards();
+    }
+
+    MomentSource moments(Clock clock) {
+        return new MomentSource(source, clock);
+    }
+
+    Recorders.Sources streams(Clock clock) {
+        return new PsyncSources(streams, options.psyncCommand, clock::millis)::of;
+    }
+
+    TrueNames names() {
+        return new TrueNames(name -> {
+            NodeAddress node = shards().stream()
+                    .flatMap(shard -> Shards.nodeToReplicate(shard).stream())
+                    .findFirst()
+                    .orElseThrow(() -> new RetryLaterException("no node answers"));
+            try (ServerConnection probe = source.probe(node)) {
+                return probe.askOrError("COMMAND", "INFO", name);
+            }
+        });
+    }
+
+    /** Checks that a backup can read the source without harming it, and takes the folder. */
+    public Archive open(Path folder, Instant now) throws IOException, RetryLaterException, InterruptedException {
+        List<NodeAddress> nodes = shards().stream()
+                .flatMap(shard -> Shards.nodeToReplicate(shard).stream())
+                .toList();
+        PsyncOffer offer = PsyncOffer.of(source, nodes, new PsyncName(options.psyncCommand));
+        if (offer.verdict() == PsyncOffer.Verdict.REFUSED) {
+            throw new SyncException(
+                    "A backup needs PSYNC, and " + offer.why() + ". Grant the user +psync and +replconf."
+                            + " If the service forbids them, copy it to a server of your own with sync, and back that up");
+        }
+        String clusterNodes = "";
+        for (NodeAddress node : nodes) {
+            try (ServerConnection probe = source.probe(node)) {
+                ServerFacts facts = probe.facts();
+                if (facts.text("role").equals("master")) {
+                    SourceChecks.memory(facts, options.ignoresSourceMemory).ifPresent(this::report);
+                }
+                if (source.isSharded()) {
+                    clusterNodes = Objects.requireNonNullElse(
+                            probe.askOrError("CLUSTER", "NODES").string(), clusterNodes);
+                }
+            }
+        }
+        DeploymentIdentity identity = DeploymentIdentity.of(source, clusterNodes);
+        Archive.Source facts = new Archive.Source(
+                source.deployment().toString().replaceFirst("://[^/]*@", "://").replaceFirst("\\?[^#]*", ""),
+                identity.toString(),
+                identity::isSameAs,
+                shards().stream()
+                        .flatMap(shard -> Shards.histories(shard).stream())
+                        .collect(Collectors.toSet()));
+        return Archive.open(folder, facts, options.keep, now, options.listener::warning);
+    }
+
+    private void report(Preflight.Finding finding) {
+        String text = finding.seen() + ". " + finding.advice();
+        if (finding.weight() == Preflight.Weight.FAILS) {
+            throw new SyncException(text);
+        }
+        options.listener.warning(text);
+    }
+
+    @Override
+    public void close() {
+        streams.close();
+    }
+}

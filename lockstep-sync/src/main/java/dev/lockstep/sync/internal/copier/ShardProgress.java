@@ -1,0 +1,218 @@
+package dev.lockstep.sync.internal.copier;
+
+import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import java.util.ArrayDeque;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** The current progress of one source shard's copy. The copy's thread writes it, and any thread may read it. */
+public final class ShardProgress implements CopyProgress {
+
+    private static final long SAMPLE_EVERY = 50_000_000;
+    private static final long MILLI = 1_000_000;
+
+    /** The end of the received stream at one time. */
+    private record Sample(long at, long end) {}
+
+    private final String shard;
+    private final LongSupplier clock;
+    private final CopyEvents events;
+    private final ArrayDeque<Sample> samples = new ArrayDeque<>();
+
+    // The figures of SyncProgress.Lane.
+    private SyncProgress.Phase phase = SyncProgress.Phase.CONNECTING;
+    private long snapshotBytes;
+    private long snapshotTotal = -1;
+    private long keys;
+    private long applied;
+    private long written;
+    private long units;
+    private long lagMillis;
+    private String trouble = "";
+
+    /** The offset of the source's primary, which may be past what has arrived. */
+    private long sourceOffset;
+
+    /** Since when the target lacks something; null if it lacks nothing. The lag must grow while the copy's thread is blocked too. */
+    private @Nullable Long behindSince;
+
+    /** The trouble that the listener last heard of, until the copy advances again. */
+    private String reportedTrouble = "";
+
+    private boolean reportedEmptySource;
+    private long unitsOfSession;
+    private long setbacks;
+    private @Nullable RuntimeException failure;
+
+    /** @param clock monotonic nanoseconds */
+    public ShardProgress(String shard, LongSupplier clock, CopyEvents events) {
+        this.shard = shard;
+        this.clock = clock;
+        this.events = events;
+    }
+
+    @Override
+    public void phase(ShardRecord.Phase recorded) {
+        SyncProgress.Phase next = switch (recorded) {
+            case COPY -> SyncProgress.Phase.FULL_COPY;
+            case CATCH_UP, BEHIND -> SyncProgress.Phase.CATCH_UP;
+            case LIVE -> SyncProgress.Phase.LIVE;
+            case DIVERGED -> SyncProgress.Phase.CONNECTING;
+        };
+        boolean changed;
+        synchronized (this) {
+            changed = next != phase;
+            phase = next;
+            trouble = "";
+            reportedEmptySource = false;
+        }
+        if (changed) {
+            events.send(listener -> listener.phase(shard, next));
+        }
+    }
+
+    /** So many bytes and keys of the snapshot are copied. */
+    @Override
+    public synchronized void snapshot(long bytes, long total, long copiedKeys) {
+        snapshotBytes = bytes;
+        snapshotTotal = total;
+        keys = copiedKeys;
+        trouble = "";
+    }
+
+    /**
+     * The stream has arrived up to {@code end}, and is applied up to {@code frontier}.
+     *
+     * @param held the offset up to which the target holds everything; less than the frontier while keys are in doubt
+     * @param sessionUnits how many units this session has applied
+     * @return for how long the target has lacked something, in milliseconds
+     */
+    @Override
+    public synchronized long stream(long held, long frontier, long end, long sessionUnits) {
+        long now = clock.getAsLong();
+        if (samples.isEmpty()
+                || (now - samples.peekLast().at() >= SAMPLE_EVERY
+                        && end > samples.peekLast().end())) {
+            samples.add(new Sample(now, end));
+        }
+        while (!samples.isEmpty() && samples.peek().end() <= frontier) {
+            samples.remove();
+        }
+        long lagNanos =
+                frontier >= end || samples.isEmpty() ? 0 : now - samples.peek().at();
+        reportedTrouble = held > applied ? "" : reportedTrouble;
+        units += sessionUnits < unitsOfSession
+                ? sessionUnits
+                : sessionUnits - unitsOfSession; // a new session counts from 0
+        unitsOfSession = sessionUnits;
+        advance(held, end, lagNanos, now);
+        return lagMillis;
+    }
+
+    /** As {@link #stream}, for a copy key by key, whose offsets count the bytes of the names of changed keys. */
+    public synchronized void marks(long done, long all, long changes, long waitedMillis) {
+        reportedTrouble = phase == SyncProgress.Phase.LIVE ? "" : reportedTrouble;
+        units = changes;
+        advance(done, all, waitedMillis * MILLI, clock.getAsLong());
+    }
+
+    private void advance(long held, long end, long lagNanos, long now) {
+        applied = held;
+        written = end;
+        lagMillis = lagNanos / MILLI;
+        behindSince = held >= end && lagNanos == 0 ? null : (Long) (now - lagNanos);
+        trouble = "";
+    }
+
+    /** The source's primary has written up to this offset; 0 if that is not known. It counts only for a live copy. */
+    public synchronized void sourceIsAt(long offset) {
+        sourceOffset = offset;
+        if (behindSince == null && phase == SyncProgress.Phase.LIVE && offset > applied) {
+            behindSince = clock.getAsLong();
+        }
+    }
+
+    /** Reports a failure that may pass. */
+    @Override
+    public void setback(String why) {
+        boolean changed;
+        synchronized (this) {
+            changed = !why.equals(reportedTrouble);
+            reportedTrouble = why;
+            trouble = why;
+            setbacks++;
+        }
+        if (changed) {
+            events.send(listener -> listener.hindered(shard, why));
+        }
+    }
+
+    /** The source holds no key, though the target does. The listener hears of that once, until the copy next reports a phase. */
+    @Override
+    public void sourceIsEmpty() {
+        boolean isNew;
+        synchronized (this) {
+            isNew = !reportedEmptySource;
+            reportedEmptySource = true;
+        }
+        if (isNew) {
+            events.send(listener -> listener.sourceIsEmpty(shard));
+        }
+    }
+
+    /** Counts the failures so far. */
+    public synchronized long setbacks() {
+        return setbacks;
+    }
+
+    /** How much has been applied so far, of the snapshot and of the stream. */
+    @Override
+    public synchronized long applied() {
+        return applied + snapshotBytes;
+    }
+
+    @Override
+    public void ended(@Nullable RuntimeException why) {
+        RuntimeException seen = why == null ? null : OperatorNeededException.forUser(why);
+        synchronized (this) {
+            failure = seen;
+        }
+        if (seen != null) {
+            events.send(listener -> listener.ended(shard, seen));
+        }
+    }
+
+    public synchronized @Nullable RuntimeException failure() {
+        return failure;
+    }
+
+    public SyncProgress.Lane now() {
+        return now("");
+    }
+
+    /** @param otherTrouble is shown unless the copy has reported a trouble itself */
+    public synchronized SyncProgress.Lane now(String otherTrouble) {
+        long lag = switch (phase) {
+            case CONNECTING, FULL_COPY -> lagMillis;
+            case CATCH_UP, LIVE -> behindSince == null ? 0 : (clock.getAsLong() - behindSince) / MILLI;
+        };
+        long end = phase == SyncProgress.Phase.LIVE ? Math.max(written, sourceOffset) : written;
+        return new SyncProgress.Lane(
+                shard,
+                phase,
+                snapshotBytes,
+                snapshotTotal,
+                keys,
+                applied,
+                end,
+                units,
+                lag,
+                trouble.isEmpty() ? otherTrouble : trouble);
+    }
+
+    public synchronized SyncProgress.Phase phase() {
+        return phase;
+    }
+}

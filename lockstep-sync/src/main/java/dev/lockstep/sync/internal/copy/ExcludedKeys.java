@@ -1,0 +1,54 @@
+package dev.lockstep.sync.internal.copy;
+
+import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.KeyWalk;
+import dev.lockstep.sync.internal.outlet.Sweep;
+import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Lets go of the keys that a copy has brought and now excludes. Confined to one thread. */
+public final class ExcludedKeys implements KeyWalk.Step {
+    /* They stay in the target: a mistyped pattern must not delete a standby's data. But nothing would ever take the grace off their
+     * expiry times, so that happens here. */
+
+    private final Selection now;
+    private long count;
+    private @Nullable DatabaseKey example;
+
+    private ExcludedKeys(Selection now) {
+        this.now = now;
+    }
+
+    /** Gives them their true expiry times, and warns if there are any. */
+    public static void release(TargetNodes primaries, Selection before, CopyContext context)
+            throws RetryLaterException, InterruptedException {
+        ExcludedKeys keys = new ExcludedKeys(context.selection());
+        KeyWalk.Scope scope = new KeyWalk.Scope(SlotSets.all(), before, -1);
+        new KeyWalk(primaries, scope, KeyWalk.Wanted.ALL, keys).run();
+        if (keys.example != null) {
+            context.leftOut()
+                    .accept("The new --exclude covers " + keys.count + " of the keys that the target has, such as the "
+                            + keys.example + ". Sync no longer changes or removes them. Delete them there if the"
+                            + " application must not see their old values");
+        }
+    }
+
+    @Override
+    public void take(ServerConnection node, TargetNode primary, int database, List<byte[]> page)
+            throws RetryLaterException, InterruptedException {
+        List<byte[]> excluded =
+                page.stream().filter(key -> !now.takes(database, key)).toList();
+        if (example == null && !excluded.isEmpty()) {
+            example = DatabaseKey.of(database, excluded.get(0));
+        }
+        count += excluded.size();
+        Sweep.trueTimes(node, primary, excluded);
+    }
+}

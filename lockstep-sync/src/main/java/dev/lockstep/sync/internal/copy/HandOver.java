@@ -1,0 +1,199 @@
+package dev.lockstep.sync.internal.copy;
+
+import dev.lockstep.sync.Proof;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.outlet.Canaries;
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.LeaseKeeper;
+import dev.lockstep.sync.internal.outlet.ReplicaWait;
+import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.outlet.TargetStore;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.internal.KeySlot;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/** Turns the target from a copy into a deployment of its own, by removing the copy's keys. Confined to one thread at a time. */
+final class HandOver implements AutoCloseable {
+    /* The shards' records are removed first, on the replicas too. Without them the other own keys mean nothing, and a restarted
+     * copy begins with a full copy. In the opposite order, a process that died in between would leave records without checkpoints,
+     * and the next process would apply commands twice.
+     *
+     * The target may lose its data during or after the comparison. So the canaries are checked before the records are removed. */
+
+    private static final int ATTEMPTS = 3;
+
+    private final LeaseKeeper keeper;
+    private final CopyContext context;
+    private @Nullable TargetNodes connected;
+    private boolean forgotten;
+
+    HandOver(LeaseKeeper keeper, CopyContext context) {
+        this.keeper = keeper;
+        this.context = context;
+    }
+
+    @FunctionalInterface
+    private interface Step {
+        void run(TargetNodes primaries) throws RetryLaterException, InterruptedException;
+    }
+
+    /** Connects now, so that the pause need not wait for it. */
+    void connect() throws InterruptedException {
+        try {
+            withRetries(1, primaries -> {});
+        } catch (RetryLaterException e) {
+            // The next step connects again, and reports a lasting failure.
+        }
+    }
+
+    /** Waits for the target's replicas, so that a failover from now on loses nothing. */
+    void awaitReplicas() throws InterruptedException {
+        try {
+            withRetries(1, primaries -> ReplicaWait.by(primaries, context).await(context::now));
+        } catch (RetryLaterException e) {
+            throw new SyncException(
+                    "The target holds everything, but a failover there could still lose some of it: " + e.getMessage()
+                            + ". The source takes writes again, and the copy is unchanged; try again",
+                    e);
+        }
+    }
+
+    /**
+     * Removes the records of the shards. From then on the application may write to the target.
+     *
+     * @param lanes the numbers of the records that must be there
+     * @param proof is asked again if an attempt fails halfway
+     * @param checkPause throws if the source may have accepted a write
+     */
+    void removeRecords(List<Integer> lanes, Proof proof, Runnable checkPause) throws InterruptedException {
+        try {
+            withRetries(ATTEMPTS, primaries -> {
+                checkPause.run();
+                ReplicaWait replicated = ReplicaWait.by(primaries, context);
+                if (!forgotten) {
+                    checkRemembered(lanes, primaries);
+                } else if (!stillHolds(proof)) { // the records, which would show a flush of the target, may be gone
+                    throw emptied();
+                }
+                forgotten = true;
+                primaries.records().connection().ask("DEL", context.own().records());
+                replicated.await(context::now);
+            });
+        } catch (RetryLaterException e) {
+            throw new SyncException(
+                    "The target holds everything, but its keys " + context.own().prefix() + "* could not be removed: "
+                            + e.getMessage() + ". The source takes writes again; start the copy again",
+                    e);
+        }
+    }
+
+    private static boolean stillHolds(Proof proof) throws InterruptedException {
+        try {
+            return proof.holds();
+        } catch (SyncException e) { // its text would say that the copy is unchanged
+            throw new SyncException(
+                    "The target failed while the copy's keys were removed, and could not be compared again. The"
+                            + " source takes writes again; start the copy again",
+                    e);
+        }
+    }
+
+    /** Removes all other own keys. Temporary keys do not outlast their transaction. */
+    void removeTheRest() throws RetryLaterException, InterruptedException {
+        withRetries(ATTEMPTS, primaries -> {
+            ReplicaWait replicated = ReplicaWait.by(primaries, context);
+            ServerConnection records = primaries.records().connection();
+            List<CompletableFuture<Reply>> gone = new ArrayList<>();
+            gone.add(records.send(CommandWords.of("UNLINK", context.own().doubts())));
+            for (int slot = 0; slot < (primaries.isSharded() ? KeySlot.COUNT : 1); slot++) {
+                gone.add(primaries
+                        .of(slot)
+                        .connection()
+                        .send(CommandWords.of(
+                                "UNLINK",
+                                context.own().checkpoints(slot),
+                                context.own().waitMarker(slot))));
+            }
+            for (CompletableFuture<Reply> each : gone) {
+                records.await(each, CommandWords.of("UNLINK"));
+            }
+            keeper.rest(); // or it would take the missing lease for a loss
+            context.ownership().register().leave(records);
+            records.ask("DEL", context.own().owner(), context.own().epoch());
+            replicated.await(context::now);
+        });
+    }
+
+    private void withRetries(int attempts, Step step) throws RetryLaterException, InterruptedException {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                step.run(primaries());
+                return;
+            } catch (RetryLaterException e) {
+                close();
+                if (attempt == attempts) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    private TargetNodes primaries() throws RetryLaterException, InterruptedException {
+        TargetNodes primaries = connected;
+        if (primaries != null) {
+            try {
+                primaries.check();
+                return primaries;
+            } catch (RetryLaterException e) { // a server may close a connection that rests
+                close();
+            }
+        }
+        primaries = context.connect();
+        connected = primaries;
+        return primaries;
+    }
+
+    /** Whether the target is the one that was copied to, and has lost nothing since. */
+    private static void checkRemembered(List<Integer> lanes, TargetNodes primaries)
+            throws RetryLaterException, InterruptedException {
+        Map<Integer, ShardRecord> remembered = new HashMap<>();
+        new TargetStore(primaries).memory().lanes().forEach(each -> remembered.put(each.lane(), each));
+        for (int lane : lanes) {
+            ShardRecord record = remembered.get(lane);
+            if (record == null || record.phase() != ShardRecord.Phase.LIVE) {
+                throw emptied();
+            }
+            try {
+                if (!new Canaries(primaries, record).check().equals(record)) {
+                    throw emptied(); // of its latest writes
+                }
+            } catch (DivergenceException e) {
+                throw emptied();
+            }
+        }
+    }
+
+    private static SyncException emptied() {
+        return new SyncException(
+                "The target was emptied after it was compared, or a server of it has come back without its"
+                        + " data; expected all that the copy has written there. The source takes writes again; start the copy again");
+    }
+
+    @Override
+    public void close() {
+        if (connected != null) {
+            connected.close();
+            connected = null;
+        }
+    }
+}

@@ -1,0 +1,332 @@
+package dev.lockstep.sync.internal.copy;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.Shards;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.Shard;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Pauses writes at all primaries of a source. A thread of its own renews the pause until it is closed or {@link #hold held}. One
+ * thread owns it.
+ */
+public final class SourcePause implements AutoCloseable {
+    /* CLIENT PAUSE WRITE blocks writing clients, so every acknowledged write is at or below the offset that is read afterwards. The
+     * pause is short and is renewed continually, so it ends soon after this process does. It counts only if it has no gap: the same
+     * primary, in the same history, must confirm each renewal before the previous one runs out. The successor of a replaced primary
+     * accepts writes, so any change of primary breaks the pause.
+     *
+     * All primaries are asked at once, and the renewals begin before any other question. So neither their number nor a slow network
+     * uses up the first primary's pause. */
+
+    private static final Logger LOG = LoggerFactory.getLogger(SourcePause.class);
+    private static final long PAUSE_MILLIS = 10_000;
+    private static final long RENEW_MILLIS = 2_000;
+    private static final Duration PATIENCE = Duration.ofSeconds(3);
+    private static final CommandWords UNPAUSE = CommandWords.of("CLIENT", "UNPAUSE");
+    private static final CommandWords STAND = CommandWords.of("INFO", "replication");
+
+    /** The position of the named shard's primary while its writes are paused. */
+    public record PausedAt(String shard, NodeAddress node, String history, long offset) {}
+
+    private static final class Paused {
+        final Shard shard;
+        final ServerConnection probe;
+        long since;
+
+        Paused(Shard shard, ServerConnection probe) {
+            this.shard = shard;
+            this.probe = probe;
+        }
+    }
+
+    private final ServerAccess source;
+    private final boolean pauses;
+
+    private final LongSupplier clock;
+    private final List<Paused> nodes = new ArrayList<>();
+    private final List<PausedAt> stands = new ArrayList<>();
+    private final Thread thread = new Thread(this::renew, "lockstep-pause");
+    private long begun;
+    private volatile long longest = PAUSE_MILLIS;
+    private boolean pausing;
+    private boolean held;
+    private volatile @Nullable String broken;
+
+    /**
+     * @param pauses false if the user has stopped the writes; it then only watches that the primaries stay the same
+     * @param clock monotonic nanoseconds
+     */
+    public SourcePause(ServerAccess source, boolean pauses, LongSupplier clock) {
+        this.pauses = pauses;
+        this.source = source;
+        this.clock = clock;
+        thread.setDaemon(true);
+    }
+
+    /** @throws OperatorNeededException if the sentinels would replace a paused primary */
+    public void checkSentinels() throws InterruptedException {
+        if (pauses) {
+            SentinelTimeoutCheck.check(source);
+        }
+    }
+
+    public boolean pauses() {
+        return pauses;
+    }
+
+    /** Connects to the present primaries, unless it is connected to them. */
+    public void connect() throws InterruptedException {
+        if (!nodes.isEmpty() && hasSameOwners() && allAnswer()) {
+            return;
+        }
+        nodes.forEach(paused -> paused.probe.close());
+        nodes.clear();
+        try {
+            for (Shard shard : source.shardsWithSlots()) {
+                nodes.add(new Paused(shard, source.probe(Shards.primary(shard).address(), PATIENCE)));
+            }
+        } catch (RetryLaterException e) {
+            throw notPaused(e);
+        }
+    }
+
+    /**
+     * Pauses the primaries to which it has {@link #connect connected}.
+     *
+     * @throws OperatorNeededException if one of them still accepts writes; {@link #close} unpauses the others
+     */
+    public List<PausedAt> begin() throws InterruptedException {
+        pausing = pauses;
+        try {
+            synchronized (this) {
+                begun = clock.getAsLong();
+                pauseAll(PAUSE_MILLIS);
+                thread.start();
+                stands.addAll(stands());
+            }
+        } catch (RetryLaterException e) {
+            throw notPaused(e);
+        }
+        return List.copyOf(stands);
+    }
+
+    private static OperatorNeededException notPaused(RetryLaterException why) {
+        return new OperatorNeededException(
+                "The writes of the source could not be paused: " + why.getMessage()
+                        + ". It takes them again; try again",
+                why);
+    }
+
+    private boolean allAnswer() throws InterruptedException {
+        try {
+            for (Paused paused : nodes) {
+                paused.probe.askOrError("PING");
+            }
+            return true;
+        } catch (RetryLaterException e) {
+            return false;
+        }
+    }
+
+    private boolean hasSameOwners() {
+        List<Shard> owners = source.shardsWithSlots();
+        return owners.size() == nodes.size() && nodes.stream().allMatch(paused -> isOwner(paused, owners));
+    }
+
+    private static boolean isOwner(Paused paused, List<Shard> owners) {
+        return owners.stream()
+                .anyMatch(shard -> shard.slots().equals(paused.shard.slots())
+                        && shard.primary() != null
+                        && shard.primary().address().equals(paused.probe.node()));
+    }
+
+    /** Pauses the primaries, or renews the pause. A shorter time does not end a longer one. */
+    private void pauseAll(long millis) throws RetryLaterException, InterruptedException {
+        if (!pauses) {
+            return;
+        }
+        longest = Math.max(longest, millis);
+        long now = clock.getAsLong();
+        CommandWords command = CommandWords.of("CLIENT", "PAUSE", Long.toString(millis), "WRITE");
+        List<CompletableFuture<Reply>> asked = sendAll(command);
+        for (int i = 0; i < nodes.size(); i++) {
+            Paused paused = nodes.get(i);
+            Reply reply = paused.probe.awaitOrError(asked.get(i), command);
+            if (!(reply instanceof Reply.Status)) {
+                String why = reply instanceof Reply.Failure failure ? failure.text() : String.valueOf(reply);
+                throw new OperatorNeededException(
+                        paused.probe.node() + " of the source answered CLIENT PAUSE with: " + why
+                                + ". Grant its user +client|pause and +client|unpause; a server before 6.2 cannot pause writes only."
+                                + " If the source cannot pause, stop the application's writes, and add --writes-stopped");
+            }
+            if (paused.since != 0 && clock.getAsLong() - paused.since >= PAUSE_MILLIS * 1_000_000) {
+                throw new RetryLaterException(paused.probe.node() + " did not get the renewal of its pause in time");
+            }
+            paused.since = now;
+        }
+    }
+
+    private List<PausedAt> stands() throws RetryLaterException, InterruptedException {
+        List<CompletableFuture<Reply>> asked = sendAll(STAND);
+        List<PausedAt> told = new ArrayList<>();
+        for (int i = 0; i < nodes.size(); i++) {
+            Paused paused = nodes.get(i);
+            Position position = paused.probe.awaitOrError(asked.get(i), STAND).primaryPosition();
+            if (position == null) {
+                throw new RetryLaterException(paused.probe.node() + " is no longer a primary");
+            }
+            told.add(new PausedAt(paused.shard.name(), paused.probe.node(), position.history(), position.offset()));
+        }
+        return told;
+    }
+
+    private List<CompletableFuture<Reply>> sendAll(CommandWords command) {
+        return nodes.stream().map(paused -> paused.probe.send(command)).toList();
+    }
+
+    private void renew() {
+        try {
+            while (true) {
+                Thread.sleep(RENEW_MILLIS);
+                goOn(PAUSE_MILLIS);
+            }
+        } catch (RetryLaterException | RuntimeException e) {
+            broken = String.valueOf(e.getMessage());
+        } catch (InterruptedException e) {
+            // the pause is closed or held
+        }
+    }
+
+    private synchronized List<PausedAt> goOn(long millis) throws RetryLaterException, InterruptedException {
+        pauseAll(millis);
+        List<PausedAt> told = stands();
+        for (int i = 0; i < nodes.size(); i++) {
+            if (!told.get(i).history().equals(stands.get(i).history())) {
+                throw new RetryLaterException(told.get(i).node() + " has begun another history");
+            }
+        }
+        List<Shard> owners = source.shardsWithSlots();
+        if (owners.size() != nodes.size()) {
+            throw new RetryLaterException("the source has other shards now");
+        }
+        for (Paused paused : nodes) {
+            if (!isOwner(paused, owners)) {
+                throw new RetryLaterException(paused.probe.node() + " is not the primary of its slots any more");
+            }
+        }
+        return told;
+    }
+
+    /** @throws OperatorNeededException if the source may have accepted a write since the pause began */
+    public void check() {
+        String why = broken;
+        if (why != null) {
+            throw calledOff(why);
+        }
+    }
+
+    private static OperatorNeededException calledOff(String why) {
+        return new OperatorNeededException("The source may have taken writes again: " + why
+                + ". The cut-over is called off, and the copy is unchanged; start it again");
+    }
+
+    /**
+     * As {@link #check}, but asks every primary now.
+     *
+     * @return their positions, which advance even in a pause, by the pings to their replicas
+     */
+    public List<PausedAt> checkNow() throws InterruptedException {
+        return renewed(PAUSE_MILLIS);
+    }
+
+    private List<PausedAt> renewed(long millis) throws InterruptedException {
+        check();
+        try {
+            return goOn(millis);
+        } catch (RetryLaterException e) {
+            broken = e.getMessage();
+            throw calledOff(String.valueOf(e.getMessage()));
+        }
+    }
+
+    /**
+     * Checks once more, stops the renewals, and lets the pause run out after this time, or after the last renewal if that is later.
+     *
+     * @return how long the pause will last
+     */
+    public Duration hold(Duration time) throws InterruptedException {
+        long millis = Math.max(PAUSE_MILLIS, time.toMillis()); // a server does not shorten a pause
+        stopRenewing();
+        renewed(millis);
+        held = true;
+        return Duration.ofMillis(pauses ? millis : 0);
+    }
+
+    public Duration elapsed() {
+        return Duration.ofNanos(clock.getAsLong() - begun);
+    }
+
+    private void stopRenewing() throws InterruptedException {
+        thread.interrupt();
+        thread.join();
+    }
+
+    /** Ends the pause, unless it is {@link #hold held}. */
+    @Override
+    public void close() {
+        boolean interrupted = Thread.interrupted(); // an interrupt would prevent the unpause
+        try {
+            stopRenewing();
+        } catch (InterruptedException e) {
+            interrupted = true;
+        }
+        if (pausing && !held) {
+            interrupted |= unpause();
+        }
+        nodes.forEach(paused -> paused.probe.close());
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Returns whether the thread was interrupted meanwhile. */
+    private boolean unpause() {
+        boolean interrupted = false;
+        List<CompletableFuture<Reply>> asked = sendAll(UNPAUSE);
+        for (int i = 0; i < nodes.size(); i++) {
+            ServerConnection probe = nodes.get(i).probe;
+            try {
+                try {
+                    probe.awaitOrError(asked.get(i), UNPAUSE);
+                } catch (RetryLaterException e) {
+                    unpauseByNewLink(probe.node());
+                }
+            } catch (InterruptedException e) {
+                interrupted = true;
+            }
+        }
+        return interrupted;
+    }
+
+    private void unpauseByNewLink(NodeAddress node) throws InterruptedException {
+        try (ServerConnection probe = source.probe(node, PATIENCE)) {
+            probe.askOrError(UNPAUSE);
+        } catch (RetryLaterException e) {
+            LOG.info("{} takes writes again by itself, in {} s at the most", node, longest / 1_000);
+        }
+    }
+}

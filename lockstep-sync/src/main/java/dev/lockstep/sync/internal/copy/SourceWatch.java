@@ -1,0 +1,158 @@
+package dev.lockstep.sync.internal.copy;
+
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.outlet.TargetStore;
+import dev.lockstep.sync.internal.psync.RunningImports;
+import dev.lockstep.sync.internal.psync.ShardNumbers;
+import dev.lockstep.sync.internal.server.SlotView;
+import dev.lockstep.sync.internal.source.SourceNodes;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Supervises the copies of a Redis Cluster's shards: starts one for each new shard, and restarts all when the order between their
+ * streams is lost. Runs on a thread of its own.
+ */
+public final class SourceWatch implements AutoCloseable {
+
+    private static final Logger LOG = LoggerFactory.getLogger(SourceWatch.class);
+    private static final long LOOK_MILLIS = 300;
+    private static final long REST_NANOS = TimeUnit.SECONDS.toNanos(3);
+
+    private final ShardCopies lanes;
+    private final CopyContext context;
+    private final Thread thread;
+    private volatile @Nullable RuntimeException failure;
+
+    private SourceWatch(ShardCopies lanes, CopyContext context) {
+        this.lanes = lanes;
+        this.context = context;
+        this.thread = new Thread(this::watch, "lockstep-source-watch");
+        thread.setDaemon(true);
+    }
+
+    public static SourceWatch start(ShardCopies lanes, CopyContext context) {
+        SourceWatch watch = new SourceWatch(lanes, context);
+        watch.thread.start();
+        return watch;
+    }
+
+    private void watch() {
+        try {
+            while (true) {
+                Thread.sleep(LOOK_MILLIS);
+                String lost = lanes.custody().lost();
+                if (lost != null) {
+                    startOver(lost);
+                }
+                joinNew();
+                retire();
+            }
+        } catch (InterruptedException e) {
+            LOG.debug("Sync has stopped watching the shards of the source");
+        } catch (RuntimeException e) {
+            failure = e;
+        }
+    }
+
+    /** A shard without slots may be about to become another one's replica. */
+    private void joinNew() throws InterruptedException {
+        for (Shard shard : lanes.shards()) {
+            if (!lanes.has(shard) && (!shard.slots().isEmpty() || takesSome(shard))) {
+                lanes.join(shard);
+            }
+        }
+    }
+
+    private boolean takesSome(Shard shard) throws InterruptedException {
+        try (SourceNodes nodes = lanes.nodes()) {
+            return !nodes.view(shard.name()).slots().isAtRest();
+        } catch (RetryLaterException | SlotsMovedException e) {
+            LOG.debug("Source shard {} cannot be asked: {}", shard.name(), e.getMessage());
+            return false;
+        }
+    }
+
+    /** Removes the lanes of shards that gave away all their slots and left. */
+    private void retire() throws InterruptedException {
+        for (int lane : lanes.gone()) {
+            try (TargetNodes primaries = context.connect()) {
+                lanes.end(lane);
+                new TargetStore(primaries).forget(lane);
+                lanes.remove(lane);
+            } catch (RetryLaterException e) {
+                LOG.info("Source shard {} is to be forgotten: {}", lane, e.getMessage());
+            }
+        }
+    }
+
+    private void startOver(String why) throws InterruptedException {
+        LOG.warn("All source shards get a new full copy: {}", why);
+        lanes.close();
+        lanes.hindered("a new full copy begins, since " + why);
+        while (!isForgotten() || !isAtRest()) {
+            Thread.sleep(LOOK_MILLIS);
+        }
+        lanes.clearSpools();
+        lanes.begin(ShardNumbers.fresh(lanes.shards()));
+    }
+
+    private boolean isForgotten() throws InterruptedException {
+        try (TargetNodes primaries = context.connect()) {
+            new TargetStore(primaries).forgetAll();
+            return true;
+        } catch (RetryLaterException e) {
+            LOG.info("What the target remembers is to be forgotten: {}", e.getMessage());
+            return false;
+        }
+    }
+
+    /** Whether no slot has moved for a while, and each primary agrees with the topology. */
+    private boolean isAtRest() throws InterruptedException {
+        try (SourceNodes nodes = lanes.nodes()) {
+            for (long since = context.now(); context.now() - since < REST_NANOS; Thread.sleep(LOOK_MILLIS)) {
+                List<Shard> shards = lanes.shards();
+                for (Shard shard : shards) {
+                    SlotView view = nodes.view(shard.name()).slots();
+                    if (!view.isAtRest()
+                            || !view.owned().equals(SlotRange.toSet(shard.slots()))
+                            || RunningImports.at(nodes, shard.name())) {
+                        lanes.hindered("slots of source shard " + shard.name()
+                                + " are moving; a new full copy begins when they have stopped");
+                        return false;
+                    }
+                }
+            }
+            return true;
+        } catch (RetryLaterException | SlotsMovedException e) {
+            lanes.hindered(String.valueOf(e.getMessage()));
+            return false;
+        }
+    }
+
+    /** @throws RuntimeException the failure that ended the watching thread */
+    public void throwFailure() {
+        RuntimeException why = failure;
+        if (why != null) {
+            throw why;
+        }
+    }
+
+    @Override
+    public void close() {
+        thread.interrupt();
+        try {
+            thread.join(context.patience().toMillis());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,149 @@
+package dev.lockstep.sync.internal.copy;
+
+import dev.lockstep.sync.Existing;
+import dev.lockstep.sync.Preflight;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.copier.CopyEvents;
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.CopyNotes;
+import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
+import dev.lockstep.sync.internal.outlet.CopyOptions;
+import dev.lockstep.sync.internal.outlet.CopyRecord;
+import dev.lockstep.sync.internal.outlet.CopyRegister;
+import dev.lockstep.sync.internal.outlet.ExistingKeys;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.outlet.TargetStore;
+import dev.lockstep.sync.internal.preflight.KnownDeployment;
+import dev.lockstep.sync.internal.preflight.SelectionCheck;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.trouble.SourceLostDataException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Prepares a target for a copy, and protects the data that it already has. Confined to one thread. */
+public final class TargetPreparation {
+    /* A copy is new if the target has no record of one, which holds only until the selection is recorded. So a
+     * process that was killed while it flushed the target flushes it again, when there is nothing to lose, and a copy
+     * that resumes keeps its data. The flush reaches the replicas before the record is written. Otherwise a failover
+     * could bring back keys that nothing would remove. */
+
+    private static final Logger LOG = LoggerFactory.getLogger(TargetPreparation.class);
+
+    private final CopyContext context;
+    private final CopyOptions options;
+    private final CopyEvents events;
+    private final KnownDeployment source;
+
+    public TargetPreparation(CopyContext context, CopyEvents events, KnownDeployment source) {
+        this.context = context;
+        this.options = context.options();
+        this.events = events;
+        this.source = source;
+    }
+
+    /**
+     * @param remembered the target's record when the lease was taken
+     * @return the record from which the copy resumes
+     * @throws SyncException if the copy must not begin
+     */
+    public CopyRecord prepare(CopyRecord remembered) throws InterruptedException {
+        boolean isAnother = remembered.isBegun() && !source.isSourceOf(remembered);
+        if (remembered.isBegun() && remembered.source() == null && !remembered.continues(source.histories())) {
+            LOG.info("The target does not say where its copy comes from; this source is taken for the same one");
+        }
+        if (remembered.isBegun() && !isAnother) {
+            checkSame(remembered.selection());
+            if (source.identity().equals(remembered.source())
+                    && !excludesMore(remembered)
+                    && !context.own().isNamed()) {
+                return remembered;
+            }
+        }
+        try (TargetNodes primaries = context.connect()) {
+            TargetStore store = new TargetStore(primaries);
+            CopyRegister register = context.ownership().register();
+            if (remembered.isBegun() && !isAnother) {
+                releaseExcluded(primaries, remembered);
+                register.join(store.records());
+                store.write(context.selection(), source.identity());
+                return remembered;
+            }
+            CopyNotes notes = new CopyNotes(store);
+            if (isAnother && !options.acceptsLoss && notes.read(Note.LOST) != null) {
+                throw new SourceLostDataException(
+                        "The copy in the target was stopped because its source had lost its data, and this"
+                                + " source is another one. Nothing was removed: the target may hold the last copy. To make it equal"
+                                + " to this source all the same, start with --accept-loss");
+            }
+            if (isAnother && !options.acceptsLoss && source.asTyped().equals(notes.read(Note.SOURCE))) {
+                // The same URI leads to new servers, as after a cluster was rebuilt. LossGuard checks each shard.
+                checkSame(remembered.selection());
+                releaseExcluded(primaries, remembered);
+                register.join(store.records());
+                store.forgetAll();
+                store.write(context.selection(), source.identity());
+                return store.memory();
+            }
+            ExistingKeys existing = new ExistingKeys(primaries, context);
+            if (options.existing == Existing.FAIL) {
+                existing.requireNone(isAnother ? "a copy from another source has" : "no copy has", "");
+            }
+            register.join(store.records());
+            if (options.existing == Existing.REPLACE) {
+                long keys = existing.roughCount();
+                if (keys > 0) {
+                    events.send(listener -> listener.replaces(keys));
+                }
+            } else if (options.existing == Existing.WIPE) {
+                existing.warnOfWipe();
+                existing.wipe();
+            }
+            if (isAnother) {
+                LOG.warn(
+                        "The target holds a copy of another source ({}); now it gets one of {}",
+                        remembered.source(),
+                        source.identity());
+                store.forgetCopy();
+            }
+            store.write(context.selection(), source.identity());
+            return CopyRecord.NOTHING;
+        } catch (RetryLaterException e) {
+            throw new SyncException("The target could not be prepared: " + e.getMessage() + ". Start again", e);
+        }
+    }
+
+    /** Deletes the records of a new copy that does not begin. A copy that had begun earlier keeps them, to resume later. */
+    public void undo(CopyRecord before) throws InterruptedException {
+        if (!before.isBegun()) {
+            try (TargetNodes primaries = context.connect()) {
+                new TargetStore(primaries).forgetCopy();
+                context.ownership().register().leave(primaries.records().connection());
+            } catch (RetryLaterException e) {
+                LOG.warn("The target still has records of a copy that did not begin: {}", e.getMessage());
+            }
+        }
+    }
+
+    /** Call it once {@link #checkSame} has passed. */
+    private boolean excludesMore(CopyRecord remembered) {
+        return !CopyRecord.parseSelection(remembered.selection())
+                .toString()
+                .equals(context.selection().toString());
+    }
+
+    private void releaseExcluded(TargetNodes primaries, CopyRecord remembered)
+            throws RetryLaterException, InterruptedException {
+        if (excludesMore(remembered)) {
+            ExcludedKeys.release(primaries, CopyRecord.parseSelection(remembered.selection()), context);
+        }
+    }
+
+    /** @throws SyncException unless the selection is the recorded one, or only excludes more */
+    private void checkSame(@Nullable String recorded) {
+        Preflight.Finding objection = SelectionCheck.objection(recorded, context.selection());
+        if (objection != null) {
+            throw new SyncException(objection.toString());
+        }
+    }
+}

@@ -1,0 +1,55 @@
+package dev.lockstep.sync.internal.keywise;
+
+import dev.lockstep.sync.internal.outlet.Throttle;
+import dev.lockstep.sync.internal.server.RateLimit;
+import java.util.concurrent.TimeUnit;
+
+/** Holds the reads to the user's rate, and chooses how many keys are read together. Confined to one thread. */
+final class ReadPace {
+
+    /* Large batches hide the round trips to a distant site. Under a low rate they would be bursts with long pauses, in which
+     * nothing is checked. So only the waits for the rate make a batch smaller, and never the time that the servers take. */
+
+    private static final int FIRST_BATCH = 8;
+    private static final int LARGEST_BATCH = 2_000;
+    private static final long LONGEST_WAIT = TimeUnit.MILLISECONDS.toNanos(250);
+
+    private final Throttle throttle;
+    private int batch = FIRST_BATCH;
+    private long waited;
+
+    ReadPace(Throttle throttle) {
+        this.throttle = throttle;
+    }
+
+    int batch() {
+        return batch;
+    }
+
+    /** Waits until so many keys may be read. */
+    void keys(int count) throws InterruptedException {
+        await(throttle.keys(), count);
+    }
+
+    /** Accounts for bytes that were read. */
+    void bytes(long count) throws InterruptedException {
+        await(throttle.bytes(), count);
+    }
+
+    private void await(RateLimit limit, long count) throws InterruptedException {
+        if (count > 0) {
+            waited += limit.reserve(0);
+            limit.take(count);
+        }
+    }
+
+    /** @param wantsMore whether the turn that has ended could have used a larger batch */
+    void endTurn(boolean wantsMore) {
+        if (waited > LONGEST_WAIT) {
+            batch = Math.max(1, batch / 2);
+        } else if (wantsMore) {
+            batch = Math.min(LARGEST_BATCH, batch + batch / 2 + 1);
+        }
+        waited = 0;
+    }
+}

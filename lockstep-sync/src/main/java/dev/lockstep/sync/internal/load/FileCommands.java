@@ -1,0 +1,151 @@
+package dev.lockstep.sync.internal.load;
+
+import dev.lockstep.sync.internal.apply.CrossSlots;
+import dev.lockstep.sync.internal.apply.Plan;
+import dev.lockstep.sync.internal.apply.Rehearsal;
+import dev.lockstep.sync.internal.apply.SnapshotWriter;
+import dev.lockstep.sync.internal.apply.TargetCommand;
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.trouble.KeyDiffersException;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies the commands of an append-only file to a target, or only rehearses that. Confined to one thread.
+ *
+ * <p>All expiry times are provisional, since the commands were written when the keys had not expired.
+ */
+public final class FileCommands implements AutoCloseable {
+
+    /* No application reads these keys yet, and after a failure the caller loads all files again. So this class needs no transactions
+     * and no checkpoints. */
+
+    private final TargetNodes primaries;
+    private final FilePlanner planner;
+    private final CrossSlots crossSlots;
+    private final @Nullable Rehearsal rehearsal;
+    private final boolean mayLackKeys;
+    private final Map<TargetNode, SnapshotWriter> writers = new HashMap<>();
+    private long place;
+
+    /**
+     * @param rehearsal null to send the commands
+     * @param mayLackKeys whether the target may have evicted a key that a command needs
+     */
+    public FileCommands(
+            TargetNodes primaries,
+            CopyContext context,
+            Selection selection,
+            FilePlanner planner,
+            @Nullable Rehearsal rehearsal,
+            boolean mayLackKeys) {
+        this.primaries = primaries;
+        this.planner = planner;
+        this.rehearsal = rehearsal;
+        this.mayLackKeys = mayLackKeys;
+        this.crossSlots = new CrossSlots(primaries, SlotSets::all, selection, context.libraries());
+    }
+
+    /**
+     * Applies one command of a unit.
+     *
+     * @param renamed the command's name at the target; null if it has its own
+     * @throws OperatorNeededException if the target cannot do what the command does
+     */
+    public void apply(Unit unit, int index, byte @Nullable [] renamed)
+            throws RetryLaterException, InterruptedException {
+        place = unit.from();
+        for (Plan.Step step : planner.plan(unit, index, renamed != null).steps()) {
+            if (step instanceof Plan.Step.Local local) {
+                for (Map.Entry<Integer, List<TargetCommand>> slot :
+                        local.bySlot().entrySet()) {
+                    for (TargetCommand command : slot.getValue()) {
+                        CommandWords words = planner.timed(command.words());
+                        if (renamed != null && words.is(0, unit.command(index).name())) {
+                            words = words.with(0, renamed);
+                        }
+                        forward(unit, slot.getKey(), command.database(), words);
+                    }
+                }
+            } else if (step instanceof Plan.Step.Crossing crossing) {
+                cross(crossing);
+            }
+        }
+    }
+
+    private void cross(Plan.Step.Crossing crossing) throws RetryLaterException, InterruptedException {
+        if (rehearsal != null) {
+            rehearsal.crossing(crossing.effect());
+            return;
+        }
+        end();
+        try {
+            crossSlots.apply(crossing, new Parts());
+        } catch (KeyDiffersException e) {
+            if (!mayLackKeys) {
+                throw e;
+            }
+        }
+    }
+
+    /** Sends a command as it is. */
+    public void forward(Unit unit, int slot, int database, CommandWords words)
+            throws RetryLaterException, InterruptedException {
+        if (rehearsal == null) {
+            writer(slot).command(unit.from(), database, words);
+        } else {
+            rehearsal.command(slot, database, words);
+        }
+    }
+
+    private SnapshotWriter writer(int slot) {
+        return writers.computeIfAbsent(primaries.of(slot), primary -> new SnapshotWriter(primary, mayLackKeys));
+    }
+
+    /** Waits until the target has answered all commands, and selects database 0 again. */
+    public void end() throws RetryLaterException, InterruptedException {
+        for (SnapshotWriter writer : writers.values()) {
+            writer.end(place);
+        }
+    }
+
+    @Override
+    public void close() {
+        writers.values().forEach(SnapshotWriter::discard);
+    }
+
+    /** The parts of a command on several slots. Their values come from the target, so they have their grace already. */
+    private final class Parts implements CrossSlots.Parts {
+        @Override
+        public boolean next(int slot) {
+            return true;
+        }
+
+        @Override
+        public boolean isPast(int slot) {
+            return false;
+        }
+
+        @Override
+        public void commit(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException {
+            for (TargetCommand command : commands) {
+                writer(slot).command(place, command.database(), command.words());
+            }
+        }
+
+        @Override
+        public void commitLater(int slot, List<TargetCommand> commands) {
+            commands.forEach(command -> writer(slot).gather(place, command.database(), command.words()));
+        }
+    }
+}

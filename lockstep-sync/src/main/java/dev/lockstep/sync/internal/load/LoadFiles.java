@@ -1,0 +1,84 @@
+package dev.lockstep.sync.internal.load;
+
+import dev.lockstep.sync.LoadListener;
+import dev.lockstep.sync.LoadResult;
+import dev.lockstep.sync.internal.archive.BackupFolder;
+import dev.lockstep.sync.internal.file.Damage;
+import dev.lockstep.sync.internal.file.FileSearch;
+import dev.lockstep.sync.internal.file.ServerFiles;
+import dev.lockstep.sync.internal.file.SoundData;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Consumer;
+
+/** The files of a load, open from the search for damage to its end. Confined to one thread. */
+public final class LoadFiles implements AutoCloseable {
+
+    private final List<SoundData> servers;
+    private final LoadReport report;
+
+    public LoadFiles(List<ServerFiles> servers, LoadReport report) {
+        this.servers = servers.stream().map(SoundData::new).toList();
+        this.report = report;
+    }
+
+    /** The files of the servers at these paths. Of a backup, those of its latest moment. */
+    public static List<ServerFiles> at(List<Path> paths, Consumer<String> warnings) {
+        return paths.stream()
+                .flatMap(path -> BackupFolder.isOne(path)
+                        ? BackupFolder.open(path).latest().files(warnings).stream()
+                        : new FileSearch(warnings).at(path).stream())
+                .toList();
+    }
+
+    /** Reads each server's files up to their first damage. */
+    public void read() throws InterruptedException {
+        report.begin(LoadListener.Phase.READ, 0);
+        for (SoundData server : servers) {
+            server.read(report::advance);
+            server.warnings().forEach(report::warn);
+        }
+    }
+
+    public List<Path> damaged() {
+        return servers.stream()
+                .map(SoundData::damage)
+                .filter(Objects::nonNull)
+                .map(Damage::file)
+                .toList();
+    }
+
+    public List<SoundData> servers() {
+        return servers;
+    }
+
+    public List<String> damage() {
+        return servers.stream()
+                .map(SoundData::damage)
+                .filter(Objects::nonNull)
+                .map(String::valueOf)
+                .toList();
+    }
+
+    public long bytes() {
+        return servers.stream().mapToLong(SoundData::bytes).sum();
+    }
+
+    LoadResult result(long expired, long targetKeys) {
+        return new LoadResult(
+                servers.stream().map(server -> server.server().name()).toList(),
+                bytes(),
+                servers.stream().mapToLong(SoundData::keys).sum(),
+                servers.stream().mapToLong(SoundData::commands).sum(),
+                expired,
+                targetKeys,
+                damage(),
+                report.warnings());
+    }
+
+    @Override
+    public void close() {
+        servers.forEach(SoundData::close);
+    }
+}

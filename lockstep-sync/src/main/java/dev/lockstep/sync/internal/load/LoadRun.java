@@ -1,0 +1,255 @@
+package dev.lockstep.sync.internal.load;
+
+import dev.lockstep.sync.Existing;
+import dev.lockstep.sync.LoadListener;
+import dev.lockstep.sync.LoadResult;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.CopyOptions;
+import dev.lockstep.sync.internal.outlet.ExistingKeys;
+import dev.lockstep.sync.internal.outlet.KeyWalk;
+import dev.lockstep.sync.internal.outlet.LeaseKeeper;
+import dev.lockstep.sync.internal.outlet.ReplicaWait;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.outlet.TargetRefusedException;
+import dev.lockstep.sync.internal.outlet.TargetStore;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.internal.ErrorCode;
+import java.lang.ref.Reference;
+import java.time.Duration;
+
+/** Takes a target, checks files against it, and loads them. Serves once. Confined to one thread. */
+public final class LoadRun {
+    /* The target may lose its last writes in a failover, and no command may run twice. So this class then removes the loaded keys,
+     * and loads the files again. */
+
+    private static final int ATTEMPTS = 3;
+    private static final long LOOK_MILLIS = 200;
+    private static final int CALM_LOOKS = 10;
+    private static final Duration LONGEST_MOVE = Duration.ofMinutes(10);
+
+    /** The check does without so much of the heap, so that what only just fits fails before the target changes. */
+    private static final int RESERVE_BYTES = 4 << 20;
+
+    private static final String PARTIAL = "The target holds a part of the data, perhaps with expiry times that are too"
+            + " late. Load it again with --existing replace";
+    private static final String PARTLY_ADDED =
+            "The target's own keys were not written, and it may have got some of the missing ones."
+                    + " Load it again with --existing keep";
+
+    private final CopyOptions options;
+    private final LoadFiles files;
+    private final LoadReport report;
+    private final LoadChoices choices;
+    private boolean changed;
+
+    public LoadRun(CopyOptions options, LoadFiles files, LoadReport report, LoadChoices choices) {
+        this.choices = choices;
+        this.options = options;
+        this.files = files;
+        this.report = report;
+    }
+
+    public LoadResult run(ServerAccess target, boolean loads) throws InterruptedException {
+
+        CopyContext context =
+                new CopyContext(target, "files", options, report::warn, System::nanoTime, System::currentTimeMillis);
+        try (LeaseKeeper keeper = LeaseKeeper.start(context)) {
+            TargetLoad load = new TargetLoad(context, files.servers(), choices);
+            UnfinishedLoad unfinished;
+            long keys;
+            try (TargetNodes primaries = context.connect()) {
+                unfinished = new UnfinishedLoad(primaries, context);
+                keys = check(load, primaries, unfinished, context, keeper);
+            }
+            if (!loads) {
+                return files.result(0, keys);
+            }
+            boolean done = false;
+            try {
+                LoadResult result = load(load, unfinished, context, keeper);
+                done = true;
+                return result;
+            } finally {
+                if (changed && !done) {
+                    tidy(load, context);
+                }
+            }
+        } catch (RetryLaterException | OperatorNeededException | TargetRefusedException e) {
+            throw new SyncException(
+                    String.valueOf(e.getMessage()).replaceFirst("\\.$", "") + ".\n"
+                            + (changed ? partial() : "The target is unchanged"),
+                    e);
+        } catch (InterruptedException e) {
+            if (changed) {
+                report.warn(partial());
+            }
+            throw e;
+        }
+    }
+
+    private String partial() {
+        return options.existing == Existing.KEEP ? PARTLY_ADDED : PARTIAL;
+    }
+
+    /** Removes the keys that a failed load has written for itself. */
+    private void tidy(TargetLoad load, CopyContext context) {
+        try (TargetNodes primaries = context.connect()) {
+            ReplicaWait.removeMarkers(primaries);
+            load.removeLeftovers(primaries, bytes -> {});
+            return;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } catch (RetryLaterException | OperatorNeededException | TargetRefusedException e) {
+            // The failure of the load itself says more.
+        }
+        report.warn(
+                "The target may keep keys that begin with lockstep:. The same command removes them when it runs again");
+    }
+
+    /** Returns how many keys the target has besides those of loads. */
+    private long check(
+            TargetLoad load, TargetNodes primaries, UnfinishedLoad unfinished, CopyContext context, LeaseKeeper keeper)
+            throws RetryLaterException, InterruptedException {
+        context.ownership().register().join(primaries.records().connection());
+        if (options.existing == Existing.FAIL) {
+            new ExistingKeys(primaries, context)
+                    .requireNone("the files have not", ". --existing keep adds only the keys that are missing");
+        }
+        if (options.existing == Existing.KEEP) {
+            unfinished.checkForKeep();
+        }
+        report.begin(LoadListener.Phase.CHECK, files.bytes());
+        byte[] reserve = new byte[RESERVE_BYTES];
+        try {
+            load.check(primaries, pulse(primaries, keeper));
+        } finally {
+            Reference.reachabilityFence(reserve);
+        }
+        if (options.existing == Existing.WIPE) {
+            new ExistingKeys(primaries, context).warnOfWipe();
+        }
+        return TargetLoad.keys(primaries) - (unfinished.wasThere() ? 3 : 2);
+    }
+
+    private LoadResult load(TargetLoad load, UnfinishedLoad unfinished, CopyContext context, LeaseKeeper keeper)
+            throws RetryLaterException, InterruptedException {
+        for (int attempt = 1; ; attempt++) {
+            try (TargetNodes primaries = attempt == 1 ? connect(context) : connectAtRest(context)) {
+                report.begin(LoadListener.Phase.LOAD, files.bytes());
+                changed = true;
+                new TargetStore(primaries).forgetCopy(); // a stopped copy must not resume on other data
+                if (options.existing == Existing.WIPE) {
+                    new ExistingKeys(primaries, context).wipe();
+                } else if (options.existing == Existing.REPLACE || (attempt > 1 && options.existing != Existing.KEEP)) {
+                    new ExistingKeys(primaries, context).remove();
+                }
+                if (options.existing != Existing.KEEP) {
+                    unfinished.begin(primaries);
+                }
+                long expired = load.load(primaries, pulse(primaries, keeper));
+                awaitReplicas(primaries, context);
+                keeper.throwFailure();
+                if (options.existing != Existing.KEEP) {
+                    unfinished.end(primaries);
+                }
+                return files.result(expired, leave(primaries, keeper));
+            } catch (RetryLaterException e) {
+                if (e.code() == ErrorCode.OOM) {
+                    throw new OperatorNeededException(e.getMessage() + " Raise the target's maxmemory", e);
+                }
+                if (attempt == ATTEMPTS) {
+                    throw e;
+                }
+                report.warn("The load starts again, because " + e.getMessage());
+            }
+        }
+    }
+
+    /** Waits for the end of a failover. */
+    private static TargetNodes connect(CopyContext context) throws RetryLaterException, InterruptedException {
+        long since = context.now();
+        while (true) {
+            try {
+                return writable(context, false);
+            } catch (RetryLaterException e) {
+                if (context.now() - since > context.patience().toNanos()) {
+                    throw e;
+                }
+                Thread.sleep(LOOK_MILLIS);
+            }
+        }
+    }
+
+    /** Also waits for the end of a resharding, which is at rest for a moment after each slot. */
+    private TargetNodes connectAtRest(CopyContext context) throws RetryLaterException, InterruptedException {
+        long since = context.now();
+        for (int calm = 0; calm < CALM_LOOKS && context.shape().sharded(); Thread.sleep(LOOK_MILLIS)) {
+            try {
+                writable(context, true).close();
+                calm++;
+            } catch (RetryLaterException e) {
+                if (!e.areSlotsMoving()) {
+                    break;
+                }
+                if (context.now() - since > LONGEST_MOVE.toNanos()) {
+                    throw e;
+                }
+                calm = 0;
+                report.warn("Slots of the target are moving. The load waits up to " + LONGEST_MOVE.toMinutes()
+                        + " minutes for that to end");
+            }
+        }
+        return connect(context);
+    }
+
+    /** Tries a write that changes nothing. */
+    private static TargetNodes writable(CopyContext context, boolean atRest)
+            throws RetryLaterException, InterruptedException {
+        TargetNodes primaries = context.connect();
+        try {
+            if (atRest) {
+                KeyWalk.requireRest(primaries);
+            }
+            ReplicaWait.removeMarkers(primaries);
+            return primaries;
+        } catch (RetryLaterException | RuntimeException | InterruptedException e) {
+            primaries.close();
+            throw e;
+        }
+    }
+
+    private Pulse pulse(TargetNodes primaries, LeaseKeeper keeper) {
+        return bytes -> {
+            if (report.advance(bytes)) {
+                keeper.throwFailure();
+                primaries.check();
+            }
+        };
+    }
+
+    private void awaitReplicas(TargetNodes primaries, CopyContext context)
+            throws RetryLaterException, InterruptedException {
+        ReplicaWait replicas = ReplicaWait.by(primaries, context);
+        try {
+            replicas.await(context::now);
+        } catch (RetryLaterException e) {
+            report.warn("Only the primaries are known to have all data: " + e.getMessage());
+        }
+        primaries.check();
+    }
+
+    /** Removes the load's own keys, and returns how many others the target has. */
+    private static long leave(TargetNodes primaries, LeaseKeeper keeper)
+            throws RetryLaterException, InterruptedException {
+        ReplicaWait.removeMarkers(primaries);
+        keeper.rest();
+        primaries
+                .records()
+                .connection()
+                .ask("DEL", primaries.own().owner(), primaries.own().epoch());
+        return TargetLoad.keys(primaries);
+    }
+}

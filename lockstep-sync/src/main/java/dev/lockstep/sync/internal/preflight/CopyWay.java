@@ -1,0 +1,80 @@
+package dev.lockstep.sync.internal.preflight;
+
+import dev.lockstep.sync.Preflight.Finding;
+import dev.lockstep.sync.Preflight.Weight;
+import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.source.ChangeDetection;
+import dev.lockstep.sync.internal.source.PsyncOffer;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Whether a source is copied as a replica would copy it, or key by key: a pure decision.
+ *
+ * @param refusal why the source cannot be copied by PSYNC; empty if it can, or if that is not known
+ */
+public record CopyWay(Kind kind, String refusal) {
+
+    /* Only a refusal that will not pass leads to the weaker way. And a copy that has begun by PSYNC stays with it even then: its
+     * user relies on the order of writes, and a right that was taken away can be given back. */
+
+    enum Kind {
+        REPLICA,
+        KEYWISE,
+        /** The source refuses PSYNC, but the target holds a copy that was made by it. */
+        REPLICA_BEGUN,
+        /** The source refuses the command that the user has named. */
+        WRONG_NAME
+    }
+
+    private static final String PROMISE =
+            "Each value in the target is one that the source had, and the target is equal once writes rest; but keys arrive in"
+                    + " any order, and transactions not as one";
+
+    /** @param records the target's records of a copy from this source */
+    static CopyWay of(PsyncOffer offer, boolean renamed, List<ShardRecord> records) {
+        boolean byPsync = records.stream().anyMatch(record -> !record.isKeywise());
+        return switch (offer.verdict()) {
+            case OFFERED -> new CopyWay(Kind.REPLICA, "");
+            case UNKNOWN ->
+                records.isEmpty() || byPsync || renamed
+                        ? new CopyWay(Kind.REPLICA, "")
+                        : new CopyWay(Kind.KEYWISE, "it did so when this copy began");
+            case REFUSED ->
+                new CopyWay(renamed ? Kind.WRONG_NAME : byPsync ? Kind.REPLICA_BEGUN : Kind.KEYWISE, offer.why());
+        };
+    }
+
+    public boolean isKeywise() {
+        return kind == Kind.KEYWISE;
+    }
+
+    /** What stands in the way of a copy by PSYNC; null if nothing does, or the copy is made key by key. */
+    public @Nullable Finding obstacle(OwnKeys own) {
+        return switch (kind) {
+            case REPLICA, KEYWISE -> null;
+            case REPLICA_BEGUN ->
+                new Finding(
+                        Weight.FAILS,
+                        "This copy was begun by PSYNC, which the source refuses now (" + refusal + ")",
+                        "Allow it again. Or, for a copy key by key, which promises less, delete the keys of the target that"
+                                + " begin with " + own.prefix());
+            case WRONG_NAME ->
+                new Finding(
+                        Weight.FAILS,
+                        "The source does not replicate under the name that was given (" + refusal + ")",
+                        "Correct --psync-command, or leave it out for a copy key by key");
+        };
+    }
+
+    /** Tells the user of a copy key by key why it is one, and what it promises. */
+    public Finding warning(ChangeDetection news) {
+        return new Finding(
+                Weight.WARNING,
+                "The source refuses PSYNC (" + refusal + "), so it is copied key by key. " + news.describe() + ". "
+                        + PROMISE,
+                "For a copy in the source's order, allow +psync and +replconf, or give the name of a renamed PSYNC with"
+                        + " --psync-command. See docs/sync-without-psync.md");
+    }
+}

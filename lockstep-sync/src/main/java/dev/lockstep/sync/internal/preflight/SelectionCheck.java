@@ -1,0 +1,34 @@
+package dev.lockstep.sync.internal.preflight;
+
+import dev.lockstep.sync.Preflight.Finding;
+import dev.lockstep.sync.Preflight.Weight;
+import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.outlet.CopyRecord;
+import org.jspecify.annotations.Nullable;
+
+/** Decides whether a copy may resume with another selection. That cannot grow, since the target has only the keys selected so far. */
+public final class SelectionCheck {
+
+    private SelectionCheck() {}
+
+    /**
+     * Why a copy with the recorded selection cannot resume with this one; null if it can. It may exclude more.
+     *
+     * @param recorded null if the target has recorded none
+     */
+    public static @Nullable Finding objection(@Nullable String recorded, Selection now) {
+        try {
+            if (now.onlyExcludesMoreThan(CopyRecord.parseSelection(recorded))) {
+                return null;
+            }
+        } catch (IllegalArgumentException | IndexOutOfBoundsException unreadable) {
+            // The objection shows the recorded text.
+        }
+        return new Finding(
+                Weight.FAILS,
+                "The target holds a copy of " + (recorded == null ? Selection.ALL : recorded) + ", and now that of "
+                        + now + " was asked for; expected the same, or more patterns of --exclude",
+                "Start with the same databases and patterns, or delete the keys of the target that begin with "
+                        + now.own().prefix() + " for a new full copy");
+    }
+}

@@ -1,0 +1,237 @@
+package dev.lockstep.sync.internal.preflight;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.Preflight.Finding;
+import dev.lockstep.sync.Preflight.Weight;
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.rdb.Conversion;
+import dev.lockstep.sync.internal.rdb.DumpPayload;
+import dev.lockstep.sync.internal.rdb.Gap;
+import dev.lockstep.sync.internal.rdb.Loss;
+import dev.lockstep.sync.internal.rdb.RdbFormat;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ScanPage;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+
+/** Tries a bounded number of the source's values as the copy would, and words what it found. Confined to one thread. */
+final class ValueSurvey {
+
+    /** For all nodes together. A page costs four round trips, unless its values are large. */
+    private static final int PAGES = 100;
+
+    /** DUMP holds up the source's clients for a time that grows with the value. */
+    private static final long LARGEST_VALUE = 1 << 20;
+
+    private static final long BYTES_TOGETHER = 4 << 20;
+    private static final long BYTES = 128 << 20;
+    private static final int MODULE_TYPE_LENGTH = 9;
+    private static final int NAMED = 10;
+
+    private static final Pattern DATABASE = Pattern.compile("(?m)^db(\\d+):keys=(\\d+)(.*)$");
+    /** How many values have elements that expire, in the words of Redis and of Valkey. */
+    private static final Pattern EXPIRING = Pattern.compile(",(?:subexpiry|keys_with_volatile_items)=(\\d+)");
+
+    private final RdbFormat target;
+    private final Set<Loss> allowed;
+    private final Selection selection;
+    private final int nodes;
+    private final List<Finding> named = new ArrayList<>();
+    /** For each warning, the first key that got it. */
+    private final Map<String, DatabaseKey> warned = new LinkedHashMap<>();
+
+    private final List<String> unchecked = new ArrayList<>();
+    private long refused;
+    private long expiring;
+    private long keys;
+    private long seen;
+    private long skipped;
+    private boolean sampled;
+    private int pagesLeft;
+    private long bytesLeft;
+
+    ValueSurvey(RdbFormat target, Set<Loss> allowed, Selection selection, int nodes) {
+        this.target = target;
+        this.allowed = allowed;
+        this.selection = selection;
+        this.nodes = nodes;
+    }
+
+    void look(ServerConnection node, Gap gap) throws RetryLaterException, InterruptedException {
+        pagesLeft = Math.max(1, PAGES / nodes);
+        bytesLeft = BYTES / nodes;
+        try {
+
+            String keyspace = node.ask("INFO", "keyspace").info().text();
+            for (MatchResult line : DATABASE.matcher(keyspace).results().toList()) {
+                int database = Integer.parseInt(line.group(1));
+                if (selection.hasDatabase(database)) {
+                    look(node, database, line, gap);
+                }
+            }
+        } catch (OperatorNeededException e) {
+            unchecked.add(String.valueOf(e.getMessage()));
+        }
+    }
+
+    private void look(ServerConnection node, int database, MatchResult line, Gap gap)
+            throws RetryLaterException, InterruptedException {
+        long timed = EXPIRING.matcher(line.group(3))
+                .results()
+                .mapToLong(found -> Long.parseLong(found.group(1)))
+                .findAny()
+                .orElse(-1);
+        boolean hashes = timed != 0 && gap.losses().contains(Loss.FIELD_EXPIRY);
+        boolean sets = gap.losses().contains(Loss.MEMBER_EXPIRY);
+        boolean streams =
+                gap.losses().contains(Loss.DUPLICATE_IDS) || gap.losses().contains(Loss.RELEASED_ENTRIES);
+        if (!hashes && !sets && !streams && !gap.types()) {
+            return;
+        }
+        expiring += hashes ? Math.max(0, timed) : 0;
+        keys += Long.parseLong(line.group(2));
+        Map<String, Boolean> doubted =
+                Map.of("string", false, "list", false, "zset", false, "hash", hashes, "set", sets, "stream", streams);
+        String cursor = ScanPage.START;
+        do {
+            if (pagesLeft-- <= 0) {
+                sampled = true;
+                return;
+            }
+            ScanPage page = node.scan(database, cursor);
+            cursor = page.cursor();
+            seen += page.keys().size();
+            List<byte[]> names = page.keys().stream()
+                    .filter(name -> selection.takes(database, name))
+                    .toList();
+            List<Reply> types = each(node, database, names, name -> CommandWords.of(ascii("TYPE"), name));
+            List<byte[]> suspects = new ArrayList<>();
+            for (int i = 0; i < names.size(); i++) {
+                String type = String.valueOf(types.get(i).string());
+                if (!passesByType(DatabaseKey.of(database, names.get(i)), type)) {
+                    continue;
+                }
+                // The name of a module's type has nine characters. Such a value may hide its size, and is never
+                // rewritten.
+                if (doubted.getOrDefault(type, gap.types() && type.length() != MODULE_TYPE_LENGTH)) {
+                    suspects.add(names.get(i));
+                }
+            }
+            trySmall(node, database, suspects);
+        } while (!cursor.equals(ScanPage.START));
+    }
+
+    private void trySmall(ServerConnection node, int database, List<byte[]> names)
+            throws RetryLaterException, InterruptedException {
+        List<Reply> sizes = each(node, database, names, name -> CommandWords.of(ascii("MEMORY"), ascii("USAGE"), name));
+        List<byte[]> small = new ArrayList<>();
+        long together = 0;
+        for (int i = 0; i < names.size(); i++) {
+            long size = sizes.get(i).number(0);
+            if (size > Math.min(LARGEST_VALUE, bytesLeft)) {
+                skipped++;
+                continue;
+            }
+            small.add(names.get(i));
+            bytesLeft -= size;
+            together += size;
+            if (together >= BYTES_TOGETHER) {
+                convert(node, database, small);
+                small.clear();
+                together = 0;
+            }
+        }
+        convert(node, database, small);
+    }
+
+    private void convert(ServerConnection node, int database, List<byte[]> names)
+            throws RetryLaterException, InterruptedException {
+        List<Reply> payloads = each(node, database, names, name -> CommandWords.of(ascii("DUMP"), name));
+        for (int i = 0; i < names.size(); i++) {
+            byte[] payload = payloads.get(i).bytes();
+            DatabaseKey key = DatabaseKey.of(database, names.get(i));
+            try {
+                if (payload != null) {
+                    DumpPayload.conversion(payload, target, allowed)
+                            .warnings()
+                            .forEach(warning -> warned.putIfAbsent(warning, key));
+                }
+            } catch (OperatorNeededException e) {
+                refuse(key, e);
+            }
+        }
+    }
+
+    /** It needs no DUMP, so the value may have any size. */
+    private boolean passesByType(DatabaseKey key, String type) {
+        try {
+            Conversion.requireType(type, target);
+            return true;
+        } catch (OperatorNeededException e) {
+            refuse(key, e);
+            return false;
+        }
+    }
+
+    private void refuse(DatabaseKey key, OperatorNeededException e) {
+        if (refused++ < NAMED) {
+            String why = String.valueOf(e.getMessage()).replaceFirst("\\.$", "");
+            named.add(new Finding(Weight.FAILS, "The " + key + " cannot be copied: " + why, ""));
+        }
+    }
+
+    /** One command for each key, in a pipeline. */
+    private static List<Reply> each(
+            ServerConnection node, int database, List<byte[]> names, Function<byte[], CommandWords> command)
+            throws RetryLaterException, InterruptedException {
+        return names.isEmpty()
+                ? List.of()
+                : node.askIn(database, names.stream().map(command).toList(), Reply.Failure::isSlotMove);
+    }
+
+    List<Finding> findings() {
+        List<Finding> findings = new ArrayList<>(named);
+        if (refused > NAMED) {
+            findings.add(new Finding(Weight.FAILS, (refused - NAMED) + " more keys cannot be copied", ""));
+        }
+        warned.forEach((warning, key) ->
+                findings.add(new Finding(Weight.WARNING, warning + ". One of them is the " + key, "")));
+        if (!unchecked.isEmpty()) {
+            findings.add(
+                    new Finding(
+                            Weight.WARNING,
+                            "sync could not look for values that the target cannot hold: " + unchecked.get(0),
+                            "It needs +scan +type +memory|usage +dump at the source for that. The copy itself checks every value"));
+        }
+        if (sampled || skipped > 0) {
+            findings.add(new Finding(
+                    Weight.WARNING,
+                    "sync only sampled the values: it went over " + seen + " of " + keys + " keys, and left " + skipped
+                            + " of these unread for their size",
+                    "The copy itself checks every value of the snapshot before it writes one"));
+        }
+        if ((sampled || skipped > 0 || !unchecked.isEmpty()) && expiring > 0 && !allowed.contains(Loss.FIELD_EXPIRY)) {
+            findings.add(new Finding(
+                    Weight.WARNING,
+                    "INFO of the source counts " + expiring
+                            + " values with fields that expire, which the target cannot hold",
+                    "Accept the loss with --lose field-expiry, or leave the keys out with --exclude"));
+        }
+        if (findings.isEmpty()) {
+            findings.add(new Finding(Weight.OK, "The source has no value now that the target cannot hold", ""));
+        }
+        return findings;
+    }
+}

@@ -1,0 +1,223 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.apply.TargetCommand;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.IntPredicate;
+
+/**
+ * The units of one source shard that the target does not hold yet, in one ordered queue for each target slot.
+ * Confined to one thread.
+ *
+ * <p>A target that is not sharded has one queue, that of slot 0.
+ */
+public final class ApplyQueue {
+    /* Each slot of the target has a checkpoint, written in the same transaction as the data: the end of the last unit that the slot
+     * holds. Slots commit independently, so after a crash their checkpoints differ. The stream is then read again from the
+     * frontier, the highest offset that all slots have passed. A slot skips the units up to its checkpoint. So no unit is lost or
+     * applied twice, whichever process died.
+     *
+     * A slot has only one transaction in flight. Otherwise the target could refuse the first, say for lack of memory,
+     * and execute the second, whose checkpoint would claim the first one's data. Commands that arrive meanwhile go
+     * together into the next transaction. */
+
+    /** Commands of a unit that belong to one slot. */
+    private record Part(Pending unit, List<TargetCommand> commands, int bytes) {}
+
+    /** A unit, or one step of it, that is not yet held by all slots that it touches. */
+    private static final class Pending {
+        final long end;
+        final boolean whole;
+        int parts;
+
+        Pending(long end, boolean whole) {
+            this.end = end;
+            this.whole = whole;
+        }
+    }
+
+    private static final class SlotQueue {
+        final int slot;
+        final ArrayDeque<Part> waiting = new ArrayDeque<>();
+        long holds;
+        boolean underWay;
+
+        SlotQueue(int slot, long holds) {
+            this.slot = slot;
+            this.holds = holds;
+        }
+    }
+
+    /** The commands that one slot commits together, with {@code end} as their checkpoint. */
+    record Transaction(int slot, List<TargetCommand> commands, long end, int parts) {}
+
+    private final Map<Integer, SlotQueue> queues = new HashMap<>();
+    private final ArrayDeque<SlotQueue> ready = new ArrayDeque<>();
+    private final ArrayDeque<Pending> units = new ArrayDeque<>();
+    /** The checkpoints that earlier sessions have left. */
+    private final TreeSet<Long> found = new TreeSet<>();
+
+    private final int mostCommands;
+    private long frontier;
+    private long bytes;
+
+    /**
+     * @param frontier the offset up to which all slots hold everything
+     * @param mostCommands how many commands of several units one transaction takes; a unit is never divided
+     */
+    public ApplyQueue(long frontier, int mostCommands) {
+        this.frontier = frontier;
+        this.mostCommands = mostCommands;
+    }
+
+    /** Sets a slot's checkpoint as read from the target. Call it before the first unit. */
+    public void holds(int slot, long offset) {
+        queues.put(slot, new SlotQueue(slot, offset));
+        found.add(offset);
+    }
+
+    /** Whether an earlier session has left a checkpoint within a unit, as only a step of it does. */
+    boolean hasStepWithin(long from, long to) {
+        Long next = found.higher(from);
+        return next != null && next < to;
+    }
+
+    /** Whether a slot already holds a unit that ends there. */
+    boolean holdsAlready(int slot, long end) {
+        SlotQueue queue = queues.get(slot);
+        return queue != null && queue.holds >= end;
+    }
+
+    /**
+     * Takes the next unit.
+     *
+     * @param end its end, beyond that of all before it
+     * @param bySlot its commands; none if it changes nothing
+     */
+    void add(long end, Map<Integer, List<TargetCommand>> bySlot) {
+        add(new Pending(end, true), bySlot);
+    }
+
+    /**
+     * Takes one step of a unit that has several. The stream cannot resume within a unit, so the frontier does not stop there. The
+     * caller must add the unit's end too.
+     *
+     * @param end an offset within the unit, beyond that of all before it
+     */
+    void addStep(long end, Map<Integer, List<TargetCommand>> bySlot) {
+        add(new Pending(end, false), bySlot);
+    }
+
+    private void add(Pending unit, Map<Integer, List<TargetCommand>> bySlot) {
+        bySlot.forEach((slot, commands) -> {
+            SlotQueue queue = queues.computeIfAbsent(slot, unheard -> new SlotQueue(unheard, frontier));
+            if (queue.holds < unit.end) {
+                int size = 0;
+                for (TargetCommand command : commands) {
+                    size += command.bytes();
+                }
+                unit.parts++;
+                bytes += size;
+                queue.waiting.add(new Part(unit, commands, size));
+                if (queue.waiting.size() == 1 && !queue.underWay) {
+                    ready.add(queue);
+                }
+            }
+        });
+        if (unit.parts > 0 || !units.isEmpty()) {
+            units.add(unit);
+        } else if (unit.whole) {
+            frontier = unit.end;
+        }
+    }
+
+    /**
+     * The next transactions for a node, at most one for each slot. Only the last one may exceed the bound on bytes.
+     *
+     * @param owned whether a slot is the node's
+     */
+    List<Transaction> take(IntPredicate owned, int mostBytes) {
+        List<Transaction> taken = new ArrayList<>();
+        int size = 0;
+        for (int left = ready.size(); left > 0 && size < mostBytes; left--) {
+            SlotQueue queue = ready.remove();
+            if (!owned.test(queue.slot)) {
+                ready.add(queue);
+                continue;
+            }
+            List<TargetCommand> commands = new ArrayList<>();
+            int parts = 0;
+            long end = queue.holds;
+            for (Part part : queue.waiting) {
+                if (parts > 0 && (commands.size() + part.commands().size() > mostCommands || size > mostBytes)) {
+                    break;
+                }
+                commands.addAll(part.commands());
+                size += part.bytes();
+                end = part.unit().end;
+                parts++;
+            }
+            queue.underWay = true;
+            taken.add(new Transaction(queue.slot, commands, end, parts));
+        }
+        return taken;
+    }
+
+    /** Records that the target has committed a transaction from {@link #take}. */
+    void committed(Transaction transaction) {
+        SlotQueue queue = queues.get(transaction.slot());
+        if (queue == null || !queue.underWay) {
+            throw new IllegalStateException("Slot " + transaction.slot() + " has no transaction under way");
+        }
+        for (int i = 0; i < transaction.parts(); i++) {
+            Part part = queue.waiting.remove();
+            part.unit().parts--;
+            bytes -= part.bytes();
+        }
+        queue.holds = transaction.end();
+        queue.underWay = false;
+        if (!queue.waiting.isEmpty()) {
+            ready.add(queue);
+        }
+        for (Pending first = units.peek(); first != null && first.parts == 0; first = units.peek()) {
+            frontier = first.whole ? first.end : frontier;
+            units.remove();
+        }
+    }
+
+    /** The offset up to which all slots hold everything. */
+    long frontier() {
+        return frontier;
+    }
+
+    /** The size of what waits or is in flight. */
+    long bytes() {
+        return bytes;
+    }
+
+    /** How many units wait or are in flight. */
+    int units() {
+        return units.size();
+    }
+
+    /** Whether nothing of these slots waits or is in flight. */
+    boolean isEmpty(Set<Integer> slots) {
+        for (int slot : slots) {
+            SlotQueue queue = queues.get(slot);
+            if (queue != null && !queue.waiting.isEmpty()) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** Whether nothing waits or is in flight. */
+    boolean isEmpty() {
+        return units.isEmpty();
+    }
+}

@@ -1,0 +1,89 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.copier.CopyProgress;
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.CopyNotes;
+import dev.lockstep.sync.internal.outlet.Evictions;
+import dev.lockstep.sync.internal.outlet.ReplicaWait;
+import dev.lockstep.sync.internal.outlet.Sweep;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.outlet.TargetStore;
+import dev.lockstep.sync.internal.rdb.RdbDamageException;
+import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.util.BitSet;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One session of a source shard's copy: from connecting to the target to the next failure.
+ *
+ * @param lane the number of the source shard
+ * @param reader of single keys of the source
+ * @param slots the shard's current slots; all if the source has none
+ */
+record CopySession(
+        int lane,
+        ShardArrival source,
+        SourceReader reader,
+        CopyContext context,
+        TargetNodes primaries,
+        TargetStore store,
+        ReplicaWait replicated,
+        Evictions evictions,
+        Supplier<BitSet> slots,
+        CopyProgress progress) {
+
+    static CopySession open(
+            int lane,
+            ShardArrival source,
+            SourceReader reader,
+            CopyContext context,
+            TargetNodes primaries,
+            Supplier<BitSet> slots,
+            CopyProgress progress)
+            throws RetryLaterException, InterruptedException {
+        TargetStore store = new TargetStore(primaries);
+        ReplicaWait replicated = ReplicaWait.by(primaries, context);
+        Evictions evictions = new Evictions(primaries, new CopyNotes(store, lane));
+        return new CopySession(lane, source, reader, context, primaries, store, replicated, evictions, slots, progress);
+    }
+
+    /** A sweep over the shard's current slots. */
+    Sweep sweep() {
+        return new Sweep(primaries, slots.get(), context.selection());
+    }
+
+    CopyNotes notes() {
+        return new CopyNotes(store, lane);
+    }
+
+    DoubtStore doubtStore() {
+        return new DoubtStore(store, replicated, context::now, lane);
+    }
+
+    /** Discards a snapshot that cannot be read further, since the next one may not have the problem. Returns what to throw. */
+    RuntimeException giveUp(Generation generation, OperatorNeededException why) throws RetryLaterException {
+        context.ownership().check();
+        String text = String.valueOf(why.getMessage());
+        source.abandon(generation, text);
+        return why.getCause() instanceof RdbDamageException ? new DivergenceException(text) : why;
+    }
+
+    /**
+     * Checks that the connections and the source still work, and that this process still owns the target.
+     *
+     * @param generation the one that is being copied; null if that is not known yet
+     */
+    void check(@Nullable Generation generation) throws RetryLaterException {
+        context.ownership().check();
+        primaries.check();
+        if (generation != null) {
+            source.check(generation);
+        }
+        evictions.turn(context.now());
+        store.turn(context.now());
+    }
+}

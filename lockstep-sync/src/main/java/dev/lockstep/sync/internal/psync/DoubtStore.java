@@ -1,0 +1,116 @@
+package dev.lockstep.sync.internal.psync;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.outlet.ReplicaWait;
+import dev.lockstep.sync.internal.outlet.TargetStore;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.function.LongSupplier;
+
+/**
+ * Stores the {@link KeysInDoubt} of one source shard in the target. Confined to one thread.
+ *
+ * <p>Each member of the set {@link OwnKeys#doubts} is the number of the source shard, the database and the key.
+ */
+public final class DoubtStore {
+
+    private static final int TOGETHER = 1_000;
+
+    private final ServerConnection records;
+    private final OwnKeys own;
+    private final ReplicaWait replicated;
+    private final LongSupplier clock;
+    private final byte[] lane;
+
+    public DoubtStore(TargetStore store, ReplicaWait replicated, LongSupplier clock, int lane) {
+        this.records = store.records();
+        this.own = store.own();
+        this.replicated = replicated;
+        this.clock = clock;
+        this.lane = ascii(lane + " ");
+    }
+
+    public List<DatabaseKey> read() throws RetryLaterException, InterruptedException {
+        List<DatabaseKey> keys = new ArrayList<>();
+        for (Reply each : records.ask("SMEMBERS", own.doubts()).elements()) {
+            byte[] text = each.bytes();
+            if (text != null && Arrays.mismatch(text, lane) == lane.length) {
+                keys.add(parse(text));
+            }
+        }
+        return keys;
+    }
+
+    /** As {@link #read()}, but removes the keys that have been excluded since. */
+    public List<DatabaseKey> read(Selection selection) throws RetryLaterException, InterruptedException {
+        List<DatabaseKey> keys = read();
+        forget(keys.stream().filter(key -> !selection.copies(key)).toList());
+        return keys.stream().filter(selection::copies).toList();
+    }
+
+    private DatabaseKey parse(byte[] text) {
+        int space = lane.length;
+        while (space < text.length && text[space] != ' ') {
+            space++;
+        }
+        try {
+            String database = new String(text, lane.length, space - lane.length, StandardCharsets.US_ASCII);
+            return DatabaseKey.of(
+                    Integer.parseInt(database),
+                    Arrays.copyOfRange(text, Math.min(space + 1, text.length), text.length));
+        } catch (NumberFormatException e) {
+            throw new OperatorNeededException(
+                    "The set " + own.doubts() + " in the target has a member that no copy has written. Delete the"
+                            + " keys that begin with " + own.prefix() + " for a new full copy");
+        }
+    }
+
+    private byte[] text(DatabaseKey key) {
+        byte[] database = ascii(key.database() + " ");
+        byte[] text =
+                Arrays.copyOf(lane, lane.length + database.length + key.name().remaining());
+        System.arraycopy(database, 0, text, lane.length, database.length);
+        key.name()
+                .duplicate()
+                .get(text, lane.length + database.length, key.name().remaining());
+        return text;
+    }
+
+    /** Stores the new keys in doubt, so that they survive a crash and a failover of the target. */
+    void keep(KeysInDoubt doubts) throws RetryLaterException, InterruptedException {
+        List<DatabaseKey> some = doubts.unwritten();
+        if (!some.isEmpty()) {
+            change("SADD", some);
+            replicated.await(clock);
+        }
+    }
+
+    /** Removes repaired keys from the set, once the replicas have their new values. */
+    public void forget(List<DatabaseKey> repaired) throws RetryLaterException, InterruptedException {
+        if (!repaired.isEmpty()) {
+            replicated.await(clock);
+            change("SREM", repaired);
+        }
+    }
+
+    private void change(String command, List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+        for (int from = 0; from < keys.size(); from += TOGETHER) {
+            List<byte[]> words = new ArrayList<>();
+            words.add(ascii(command));
+            words.add(ascii(own.doubts()));
+            keys.subList(from, Math.min(keys.size(), from + TOGETHER)).forEach(key -> words.add(text(key)));
+            records.ask(CommandWords.of(words.toArray(byte[][]::new)));
+        }
+    }
+}

@@ -1,0 +1,49 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.outlet.ReplicaWait;
+import java.util.concurrent.TimeUnit;
+
+/** The offset up to which the target holds everything even after a failover. Confined to one thread. */
+public final class DurableFrontier {
+    /* A failover of the target loses data and checkpoints together, slot by slot. But a slot that lost writes looks
+     * like a slot that had none. So the offset in the shard's record, from which the stream is read again, must be on
+     * the replicas too. Once a second WAIT is sent on the connections that wrote. The recorded offset and the spool
+     * advance only when the replicas have confirmed. */
+
+    private static final long EVERY = TimeUnit.SECONDS.toNanos(1);
+
+    private final ReplicaWait replicated;
+    private long asking;
+    private long askedAt;
+    private long offset;
+
+    public DurableFrontier(ReplicaWait replicated, long offset, long now) {
+        this.replicated = replicated;
+        this.offset = offset;
+        this.askedAt = now;
+    }
+
+    /**
+     * Sends WAIT, or checks its replies.
+     *
+     * @param frontier up to where everything has been committed
+     * @return whether the durable offset has moved
+     */
+    public boolean turn(long frontier, long now) {
+        if (replicated.isAsked()) {
+            boolean held = replicated.isAnswered() && replicated.take();
+            offset = held ? asking : offset;
+            return held;
+        }
+        if (frontier > offset && now - askedAt >= EVERY) {
+            askedAt = now;
+            asking = frontier;
+            replicated.ask();
+        }
+        return false;
+    }
+
+    public long offset() {
+        return offset;
+    }
+}

@@ -1,0 +1,248 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.apply.LargeValues;
+import dev.lockstep.sync.internal.apply.ModuleTrial;
+import dev.lockstep.sync.internal.apply.SnapshotCopy;
+import dev.lockstep.sync.internal.apply.SnapshotKeys;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.KeyHashes;
+import dev.lockstep.sync.internal.key.KeyMap;
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.Libraries;
+import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.outlet.SharedLibraries;
+import dev.lockstep.sync.internal.outlet.TargetRefusedException;
+import dev.lockstep.sync.internal.rdb.ModuleData;
+import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.sync.internal.spool.SnapshotFile;
+import dev.lockstep.sync.internal.spool.StreamStart;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.KeySlot;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.BitSet;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Copies the snapshot of one source shard, and removes the target's keys that the snapshot lacks. Confined to one thread. */
+final class FullCopy {
+
+    private static final long MARK_EVERY = TimeUnit.SECONDS.toNanos(2);
+
+    private final Generation generation;
+    private final CopySession session;
+    private final CopyContext context;
+
+    FullCopy(CopySession session, Generation generation) {
+        this.session = session;
+        this.generation = generation;
+        this.context = session.context();
+    }
+
+    /**
+     * Checks that the snapshot may replace the target's keys, and records in the target that a new full copy has begun.
+     *
+     * @param remembered null if the target has no record of the shard
+     */
+    void begin(@Nullable ShardRecord remembered, ShardRecordWriter memory, KeysInDoubt doubts)
+            throws IOException, RetryLaterException, InterruptedException {
+        if (!new SnapshotChecks(session).check(remembered, generation)) {
+            checkSourceHasKeys();
+        }
+        checkValuesCross();
+        if (remembered != null) { // before a first copy, the caller has looked at all shards
+            checkNoConflicts();
+        }
+        session.evictions().begin();
+        StreamStart origin = generation.origin();
+        ShardRecord begun = new ShardRecord(
+                session.lane(),
+                context.newCopyId(),
+                ShardRecord.Phase.COPY,
+                origin.history(),
+                origin.offset(),
+                0,
+                0,
+                0,
+                generation.id(),
+                SlotRange.of(session.slots().get()));
+        session.store().watch(begun).write();
+        memory.write(begun);
+        doubts.forgetAll();
+        DoubtStore former = session.doubtStore();
+        former.forget(former.read());
+        session.replicated().await(context::now);
+    }
+
+    private void checkNoConflicts() throws RetryLaterException, InterruptedException {
+        String conflicts =
+                context.selection().map().isNone() ? null : session.reader().conflicts(context.selection());
+        if (conflicts != null) {
+            throw new OperatorNeededException("The copy stops, because " + conflicts + ". " + KeyMap.ADVICE);
+        }
+    }
+
+    /** A copy that would stop at a value does so before it has replaced a key of the target. */
+    private void checkValuesCross() throws IOException, RetryLaterException, InterruptedException {
+        SnapshotFile snapshot = generation.snapshot();
+        if (snapshot == null) {
+            return;
+        }
+        BitSet slots = session.slots().get();
+        try {
+            new SnapshotKeys(snapshot)
+                    .requireAllCross(
+                            context.targetFormat(),
+                            new ModuleTrial(session.primaries(), context.selection()),
+                            context.losses(),
+                            (database, key) -> slots.get(KeySlot.of(key))
+                                    && context.selection().takesAtSource(DatabaseKey.of(database, key)));
+        } catch (IOException e) {
+            session.source().check(generation); // a lost source may have caused the generation to be discarded
+            throw e;
+        } catch (OperatorNeededException e) {
+            throw session.giveUp(generation, e);
+        }
+    }
+
+    /** An empty source is usually the wrong one, or has lost its data. So it empties the target only if the user asked for that. */
+    private void checkSourceHasKeys() throws IOException, RetryLaterException, InterruptedException {
+        SnapshotFile snapshot = generation.snapshot();
+        if (context.options().emptiesTarget || snapshot == null) {
+            return;
+        }
+        long own;
+        try {
+            own = new SnapshotKeys(snapshot).ownOnly();
+        } catch (IOException e) {
+            session.source().check(generation); // a lost source may have caused the generation to be discarded
+            throw e;
+        }
+        if (own < 0 || !session.sweep().findsSome()) {
+            return;
+        }
+        if (session.reader().keys() > own) {
+            session.source().abandon(generation, "the source was empty");
+            throw new RetryLaterException("the source was empty, and has keys now, which are asked for");
+        }
+        session.progress().sourceIsEmpty();
+        throw RetryLaterException.emptySource();
+    }
+
+    /**
+     * Resumes from the recorded mark.
+     *
+     * @param taken the slots whose keys count; null if the source has no slots
+     */
+    void run(ShardRecordWriter memory, @Nullable BitSet taken)
+            throws RetryLaterException, InterruptedException, IOException {
+        ShardRecord record = memory.record();
+        session.progress().phase(record.phase());
+        SnapshotFile snapshot = generation.snapshot();
+        if (snapshot == null) {
+            throw new IllegalStateException("The snapshot is gone before it was carried over");
+        }
+        new LargeValues(session.primaries(), context.selection())
+                .removeLeftovers(session.slots().get()::get);
+        SnapshotCopy copy = new SnapshotCopy(
+                snapshot,
+                session.primaries(),
+                context.targetFormat(),
+                context.databases(),
+                context.selection(),
+                context.losses(),
+                context.leftOut());
+        // An empty target will have no keys to remove.
+        Seen seen = new Seen(copy, snapshot, memory, taken, session.sweep().findsNothing() ? null : context.noKeys());
+        carry(copy, snapshot, record.copiedTo(), seen);
+        copy.facts().leftOut().forEach(type -> context.leftOut().accept(ModuleData.leftOut(type)));
+        session.progress().snapshot(snapshot.length(), snapshot.length(), copy.keys());
+        KeyHashes present = seen.present;
+        if (present != null) {
+            session.sweep().allBut(present);
+            while (present.nextPart()) {
+                new SnapshotKeys(snapshot).forEach(seen::present);
+                session.sweep().allBut(present);
+            }
+        }
+        if (!context.own().isNamed()) {
+            context.libraries()
+                    .copied(session.lane(), seen.libraries, session.primaries().connections());
+        }
+        // A replica's stream does not say which database is selected where it begins; its snapshot does.
+        int database = (int) Math.max(0, copy.facts().number("repl-stream-db", 0));
+        memory.writeSafely(record.copiedTo(0)
+                .at(record.history(), record.offset(), database)
+                .in(ShardRecord.Phase.CATCH_UP));
+    }
+
+    private void carry(SnapshotCopy copy, SnapshotFile snapshot, long mark, Seen seen)
+            throws RetryLaterException, InterruptedException, IOException {
+        try {
+            copy.run(mark, seen);
+        } catch (TargetRefusedException e) {
+            throw new OperatorNeededException(
+                    new SnapshotKeys(snapshot).refusalAt(e.place(), String.valueOf(e.getMessage())), e);
+        } catch (OperatorNeededException e) {
+            throw session.giveUp(generation, e);
+        }
+    }
+
+    /** Collects the keys and libraries of the snapshot. */
+    private final class Seen implements SnapshotCopy.Watch {
+        private final SnapshotCopy copy;
+        private final SnapshotFile snapshot;
+        private final ShardRecordWriter memory;
+        private final @Nullable BitSet taken;
+        private final @Nullable KeyHashes present;
+        private final Set<@Nullable String> libraries = new HashSet<>();
+        private long writtenAt = context.now();
+
+        Seen(
+                SnapshotCopy copy,
+                SnapshotFile snapshot,
+                ShardRecordWriter memory,
+                @Nullable BitSet taken,
+                @Nullable KeyHashes present) {
+            this.copy = copy;
+            this.snapshot = snapshot;
+            this.memory = memory;
+            this.taken = taken;
+            this.present = present;
+        }
+
+        @Override
+        public boolean present(int database, ByteBuffer key) {
+            // Leftover keys of a slot that the shard does not own are not its data.
+            boolean isTaken = taken == null || taken.get(KeySlot.of(key));
+            if (isTaken && present != null) {
+                DatabaseKey there = context.selection().atTarget(new DatabaseKey(database, key));
+                present.add(there.database(), there.name());
+            }
+            return isTaken;
+        }
+
+        @Override
+        public void library(byte @Nullable [] code) throws RetryLaterException, InterruptedException {
+            libraries.add(code == null ? null : Libraries.name(new String(code, StandardCharsets.UTF_8)));
+            if (code != null) {
+                SharedLibraries.admit(session.primaries(), code);
+            }
+        }
+
+        @Override
+        public void marked(long place) throws RetryLaterException, InterruptedException {
+            session.check(generation);
+            session.progress().snapshot(place, snapshot.length(), copy.keys());
+            if (context.now() - writtenAt > MARK_EVERY) {
+                memory.writeSafely(memory.record().copiedTo(place));
+                writtenAt = context.now();
+            }
+        }
+    }
+}

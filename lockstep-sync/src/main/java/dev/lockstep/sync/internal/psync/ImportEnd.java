@@ -1,0 +1,77 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.SlotImportNews;
+import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
+import java.io.IOException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** Reads ahead in a spool for the end of an import of whole slots. Keeps nothing of what it reads. Confined to one thread. */
+final class ImportEnd {
+
+    private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    /** A replica that takes over ends its primary's import at once, if it does so at all. */
+    private static final long AFTER_FAILOVER_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+    private final Generation generation;
+    private final ShardArrival source;
+    private final LongSupplier clock;
+    private final SlotTakeover.Keeping lane;
+
+    ImportEnd(Generation generation, ShardArrival source, LongSupplier clock, SlotTakeover.Keeping lane) {
+        this.generation = generation;
+        this.source = source;
+        this.clock = clock;
+        this.lane = lane;
+    }
+
+    /** @throws SlotsMovedException if the end will not arrive */
+    SlotImports.Outcome await(String name, Unit beginning)
+            throws RetryLaterException, InterruptedException, IOException {
+        CommandStream ahead = new CommandStream(
+                generation.stream(), beginning.to(), beginning.databaseAfter(), CommandStream.MAX_BULK);
+        String history = generation.historyAt(beginning.to());
+        long read = beginning.to();
+        long checkedAt = clock.getAsLong();
+        long sameHistoryAt = checkedAt;
+        SlotImports.Outcome outcome = outcome(name, beginning);
+        while (outcome == null) {
+            boolean wasFull = source.isSpoolFull();
+            Unit unit = ahead.next(LOOK_NANOS);
+            if (unit != null) {
+                read = unit.to();
+                outcome = outcome(name, unit);
+            } else if (wasFull) {
+                throw new SlotsMovedException("the spool has no room for the slots that a shard imports at once");
+            }
+            long now = clock.getAsLong();
+            if (outcome == null && now - checkedAt >= LOOK_NANOS) {
+                checkedAt = now;
+                lane.check();
+                if (generation.historyAt(read).equals(history)) {
+                    sameHistoryAt = now;
+                } else if (now - sameHistoryAt > AFTER_FAILOVER_NANOS) {
+                    throw new SlotsMovedException("a shard failed over while it imported whole slots at once");
+                }
+            }
+        }
+        return outcome;
+    }
+
+    private static SlotImports.@Nullable Outcome outcome(String name, Unit unit) {
+        for (int i = 0; i < unit.count(); i++) {
+            if (SlotImportNews.isOne(unit.command(i))) {
+                SlotImportNews news = SlotImportNews.of(unit.command(i));
+                if (news.ends(name)) {
+                    return new SlotImports.Outcome(news.kind() == SlotImportNews.Kind.SUCCEEDED, unit.to());
+                }
+            }
+        }
+        return null;
+    }
+}

@@ -1,0 +1,40 @@
+package dev.lockstep.sync.internal.psync;
+
+import java.time.Duration;
+import java.util.function.LongSupplier;
+
+/** Measures whether a stream is applied almost as soon as it arrives, at any volume. Confined to one thread. */
+final class Promptness {
+    /* A busy source never pauses. So this marks the end of the received stream, and measures the time until that offset is applied. */
+
+    private static final Duration USUAL = Duration.ofMillis(100);
+
+    private final LongSupplier clock;
+    private final long limit;
+    private long mark;
+    private long markedAt;
+    private boolean prompt;
+
+    /** @param clock monotonic nanoseconds */
+    Promptness(long end, LongSupplier clock) {
+        this(end, clock, USUAL);
+    }
+
+    /** @param limit what counts as at once */
+    Promptness(long end, LongSupplier clock, Duration limit) {
+        this.limit = limit.toNanos();
+        this.clock = clock;
+        this.mark = end;
+        this.markedAt = clock.getAsLong();
+    }
+
+    boolean isPrompt(long applied, long end) {
+        long now = clock.getAsLong();
+        if (applied >= mark) {
+            prompt = now - markedAt <= limit;
+            mark = end;
+            markedAt = now;
+        }
+        return applied == end || (prompt && now - markedAt <= limit);
+    }
+}

@@ -1,0 +1,146 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.server.SlotView;
+import dev.lockstep.sync.internal.source.SourceNodes;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+
+/** Holds back a shard's units on other shards' slots until they may be applied. See {@link Custody}. Confined to one thread. */
+public final class SlotGate {
+
+    private static final long LONG_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private final int lane;
+    private final Custody custody;
+    private final SourceNodes nodes;
+    private final LongSupplier clock;
+    private final SlotTakeover takeover;
+    private final SlotImports imports;
+
+    private long waited;
+
+    public SlotGate(
+            int lane,
+            Custody custody,
+            SourceNodes nodes,
+            LongSupplier clock,
+            SlotTakeover takeover,
+            SlotImports imports) {
+        this.lane = lane;
+        this.custody = custody;
+        this.nodes = nodes;
+        this.clock = clock;
+        this.takeover = takeover;
+        this.imports = imports;
+    }
+
+    public SlotImports imports() {
+        return imports;
+    }
+
+    /** Whether a unit touches only the lane's own slots. */
+    public boolean isOwn(Unit unit) {
+        for (int i = 0; i < unit.count(); i++) {
+            ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
+            if (command != null && !isOwn(command, unit.command(i))) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private boolean isOwn(ReplicatedCommand command, CommandWords words) {
+        if (isFlush(command)) {
+            return false;
+        }
+        for (int key : command.keys().ifAny(words)) {
+            if (custody.holder(words.slot(key)) != lane) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private static boolean isFlush(ReplicatedCommand command) {
+        return command == ReplicatedCommand.FLUSHALL || command == ReplicatedCommand.FLUSHDB;
+    }
+
+    /**
+     * Waits until a unit that is not {@link #isOwn} may be applied; the caller has applied everything before it.
+     *
+     * @return false if the unit must be skipped
+     * @throws SlotsMovedException if its order relative to the other streams is unknown
+     */
+    public boolean admits(Unit unit) throws RetryLaterException, InterruptedException {
+        long begun = clock.getAsLong();
+        try {
+            return isAdmitted(unit);
+        } finally {
+            waited = clock.getAsLong() - begun;
+        }
+    }
+
+    private boolean isAdmitted(Unit unit) throws RetryLaterException, InterruptedException {
+        Set<Integer> slots = new HashSet<>();
+        boolean removes = true;
+        for (int i = 0; i < unit.count(); i++) {
+            CommandWords words = unit.command(i);
+            ReplicatedCommand command = ReplicatedCommand.of(words);
+            if (command == null) {
+                continue;
+            }
+            if (isFlush(command)) {
+                checkAlone();
+            }
+            removes &= command == ReplicatedCommand.DEL || command == ReplicatedCommand.UNLINK;
+            for (int key : command.keys().ifAny(words)) {
+                slots.add(words.slot(key));
+            }
+        }
+        if (removes && slots.stream().allMatch(slot -> custody.hasGiven(lane, slot)) && !takesAny(slots)) {
+            if (unit.to() <= custody.givenAt(lane)) {
+                throw new SlotsMovedException("the target lost what was removed from a slot before it was given away");
+            }
+            return false; // removes leftovers of a slot that has moved away
+        }
+        slots.removeIf(slot -> custody.holder(slot) == lane);
+        takeover.clear(slots, unit.to());
+        return !isStillThere(unit);
+    }
+
+    private boolean takesAny(Set<Integer> slots) throws RetryLaterException, InterruptedException {
+        SlotView mine = takeover.mine();
+        return slots.stream().anyMatch(mine::takes);
+    }
+
+    /** A migration that failed halfway leaves a stale copy of a key that the other shard still has. */
+    private boolean isStillThere(Unit unit) throws RetryLaterException, InterruptedException {
+        if (unit.count() != 1 || ReplicatedCommand.of(unit.command(0)) != ReplicatedCommand.RESTORE_ASKING) {
+            return false;
+        }
+        CommandWords words = unit.command(0);
+        int holder = custody.holder(words.slot(1));
+        return holder != lane && holder != Custody.NOBODY && nodes.has(custody.shard(holder), words.bytes(1));
+    }
+
+    /** Whether the last unit waited so long that the units after it are late. */
+    public boolean hasWaitedLong() {
+        return waited > LONG_NANOS;
+    }
+
+    /** A flush concerns the slots that the server had at that time. */
+    private void checkAlone() throws RetryLaterException, InterruptedException {
+        SlotView mine = takeover.mine();
+        if (!mine.isAtRest() || !mine.owned().equals(custody.slots(lane))) {
+            throw new SlotsMovedException(
+                    "source shard " + custody.shard(lane) + " was flushed while slots were on their way");
+        }
+    }
+}

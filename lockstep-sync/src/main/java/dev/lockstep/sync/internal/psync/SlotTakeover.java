@@ -1,0 +1,295 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.server.SlotView;
+import dev.lockstep.sync.internal.source.SourceNodes;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+
+/**
+ * Takes over the slots that move to one source shard, once all earlier commands on them are applied. See {@link Custody}. Confined
+ * to one thread.
+ */
+public final class SlotTakeover {
+
+    private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+    private static final long LOOK_AGAIN_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final long HEAR_MILLIS = 50;
+
+    /** What the takeover needs from its lane. */
+    public interface Keeping {
+        /** Throws if the lane must stop. */
+        void check() throws RetryLaterException, InterruptedException;
+
+        /** The offset up to which its stream has been received. */
+        long received();
+
+        /** Whether it writes expiry times with grace. */
+        boolean isGraceful();
+
+        /**
+         * Records the slots in the target as the lane's own. Called before {@link Custody} assigns them.
+         *
+         * @param late whether their keys may have expiry times with grace
+         */
+        void gained(BitSet slots, boolean late) throws RetryLaterException, InterruptedException;
+    }
+
+    private final int lane;
+    private final Custody custody;
+    private final SourceNodes nodes;
+    private final LongSupplier clock;
+    private final Keeping keeping;
+
+    /** The slots on which every unit up to {@code clearedTo} may be applied. */
+    private BitSet cleared = new BitSet();
+
+    private long clearedTo = -1;
+    private long settledAt;
+
+    public SlotTakeover(int lane, Custody custody, SourceNodes nodes, LongSupplier clock, Keeping keeping) {
+        this.lane = lane;
+        this.custody = custody;
+        this.nodes = nodes;
+        this.clock = clock;
+        this.keeping = keeping;
+    }
+
+    /**
+     * Waits until a unit may be applied to slots that another lane held.
+     *
+     * @param offset of the unit in the lane's stream
+     * @throws SlotsMovedException if its order relative to the other streams is unknown
+     */
+    void clear(Set<Integer> slots, long offset) throws RetryLaterException, InterruptedException {
+        if (offset <= clearedTo && slots.stream().allMatch(cleared::get)) {
+            return;
+        }
+        long received = keeping.received();
+        SlotRound round = ask(slots);
+        for (int slot : slots) {
+            if (!round.isOrdered(slot)) {
+                throw new SlotsMovedException("slot " + slot + " did not go from source shard "
+                        + custody.shard(custody.holder(slot)) + " to " + custody.shard(lane)
+                        + ", where something was done to it (offset " + offset + ")");
+            }
+        }
+        await(round);
+        take(round);
+        clearedTo = received;
+    }
+
+    /**
+     * Takes over slots that the shard has imported at once, when their former lanes have applied everything on them.
+     *
+     * @throws SlotsMovedException if they have moved on since
+     */
+    public void takeImported(BitSet slots) throws RetryLaterException, InterruptedException {
+        long since = clock.getAsLong();
+        for (List<Integer> left = notOwn(slots); !left.isEmpty(); left = notOwn(slots)) {
+            SlotRound round = ask(Set.copyOf(left));
+            if (left.stream().allMatch(round::isComplete)) {
+                await(round);
+                take(round);
+                since = clock.getAsLong();
+            } else if (clock.getAsLong() - since > LOOK_AGAIN_NANOS) {
+                throw new SlotsMovedException("slots that source shard " + custody.shard(lane)
+                        + " imported at once moved on before the copy had followed them");
+            } else {
+                Thread.sleep(HEAR_MILLIS); // the former owner hears of the change a moment later
+            }
+        }
+    }
+
+    private List<Integer> notOwn(BitSet slots) {
+        return slots.stream()
+                .filter(slot -> custody.holder(slot) != lane)
+                .boxed()
+                .toList();
+    }
+
+    /** Whether the shard owns or imports a slot now. */
+    public boolean takes(int slot) throws RetryLaterException, InterruptedException {
+        return mine().takes(slot);
+    }
+
+    /** The slots as the primary of the lane's shard reports them. */
+    SlotView mine() throws RetryLaterException, InterruptedException {
+        try {
+            return nodes.view(custody.shard(lane)).slots();
+        } catch (SlotsMovedException e) {
+            if (custody.slots(lane).isEmpty()) {
+                throw new RetryLaterException("nothing is left to be copied: " + e.getMessage());
+            }
+            throw e;
+        }
+    }
+
+    /** Asks the primary of the lane's shard, and the primaries of the lanes that held the slots which it owns or imports. */
+    private SlotRound ask(Set<Integer> besides) throws RetryLaterException, InterruptedException {
+        keeping.check();
+        SlotView mine = mine();
+        BitSet slots = mine.taken();
+        besides.forEach(slots::set);
+        Map<Integer, Integer> holders = new HashMap<>();
+        Map<Integer, SourceNodes.Seen> theirs = new HashMap<>();
+        for (int slot = slots.nextSetBit(0); slot >= 0; slot = slots.nextSetBit(slot + 1)) {
+            int holder = custody.holder(slot);
+            if (holder != lane) {
+                holders.put(slot, holder);
+            }
+            if (holder != lane && holder != Custody.NOBODY && !theirs.containsKey(holder)) {
+                theirs.put(holder, nodes.view(custody.shard(holder)));
+            }
+        }
+        return new SlotRound(mine, holders, theirs);
+    }
+
+    private void await(SlotRound round) throws RetryLaterException, InterruptedException {
+        Map<Integer, Long> offsets = round.offsets();
+        long since = clock.getAsLong();
+        try {
+            while (!custody.await(lane, offsets, clock, LOOK_NANOS)) {
+                keeping.check();
+                if (clock.getAsLong() - since > LOOK_AGAIN_NANOS) {
+                    checkHistories(round);
+                    since = clock.getAsLong();
+                }
+            }
+        } finally {
+            custody.goesOn(lane);
+        }
+    }
+
+    /** After a failover the awaited offsets may belong to another history. */
+    private void checkHistories(SlotRound round) throws RetryLaterException, InterruptedException {
+        for (Map.Entry<Integer, SourceNodes.Seen> each : round.theirs().entrySet()) {
+            String shard = custody.shard(each.getKey());
+            String history = each.getValue().position().history();
+            if (!nodes.view(shard).position().history().equals(history)) {
+                throw new RetryLaterException(
+                        "source shard " + shard + " failed over while another one takes its slots");
+            }
+        }
+    }
+
+    /** Assigns the completely migrated slots to the lane. */
+    private void take(SlotRound round) throws RetryLaterException, InterruptedException {
+        BitSet gained = new BitSet();
+        BitSet ordered = new BitSet();
+        boolean late = false;
+        for (Map.Entry<Integer, Integer> each : round.holders().entrySet()) {
+            int slot = each.getKey();
+            int holder = each.getValue();
+            if (custody.holder(slot) == holder && round.isOrdered(slot)) {
+                ordered.set(slot);
+                if (round.isComplete(slot)) {
+                    gained.set(slot);
+                    late |= holder != Custody.NOBODY && custody.isGraceful(holder);
+                }
+            }
+        }
+        cleared = ordered;
+        if (!gained.isEmpty()) {
+            keeping.gained(gained, late);
+            custody.give(gained, lane);
+            if (late && !keeping.isGraceful()) {
+                throw new RetryLaterException("slots came from a shard that had not caught up");
+            }
+        }
+    }
+
+    /**
+     * Takes over the slots that moved to the shard, even without a command on them, if their former lanes have caught up.
+     *
+     * @return whether the lane has exactly its shard's slots, and none is importing
+     */
+    public boolean settle() throws RetryLaterException, InterruptedException {
+        SlotRound round = ask(Set.of());
+        settledAt = clock.getAsLong();
+        if (custody.await(round.offsets(), clock, LOOK_NANOS)) {
+            take(round);
+        }
+        return round.mine().arriving().isEmpty()
+                && custody.slots(lane).equals(round.mine().owned());
+    }
+
+    /** Whether it is time to {@link #settle} again. */
+    public boolean isDue(long every) {
+        return clock.getAsLong() - settledAt >= every;
+    }
+
+    /**
+     * Waits for all other lanes before the snapshot of a new shard is copied, since that may hold keys from them.
+     *
+     * @return the slots as the shard reports them
+     */
+    public SlotView join() throws RetryLaterException, InterruptedException {
+        SlotView mine = mine();
+        Map<Integer, SourceNodes.Seen> theirs = new HashMap<>();
+        for (Map.Entry<Integer, String> other : custody.shards().entrySet()) {
+            if (other.getKey() != lane && !custody.slots(other.getKey()).isEmpty()) {
+                theirs.put(other.getKey(), nodes.view(other.getValue()));
+            }
+        }
+        for (SourceNodes.Seen other : theirs.values()) {
+            // Such a shard has yet to replicate the removal of the keys, which must not come after this shard's
+            // snapshot.
+            SlotView its = other.slots();
+            if (mine.owned().stream().anyMatch(slot -> its.owned().get(slot) && !its.gives(slot, mine.id()))) {
+                throw new RetryLaterException("a source shard has not heard yet that its slots have moved");
+            }
+        }
+        await(new SlotRound(mine, Map.of(), theirs));
+        return mine;
+    }
+
+    /**
+     * Checks a new shard before it makes its snapshot, which would hold only a part of an import.
+     *
+     * @throws RetryLaterException if it imports whole slots at once
+     */
+    public void checkNoImport() throws RetryLaterException, InterruptedException {
+        if (RunningImports.at(nodes, custody.shard(lane))) {
+            throw new RetryLaterException("source shard " + custody.shard(lane)
+                    + " imports whole slots at once; its full copy begins when that has ended");
+        }
+    }
+
+    /**
+     * Checks the slots after the snapshot of a new shard. No lane has waited for it, so it may have overwritten what their next owner wrote.
+     *
+     * @throws SlotsMovedException if the shard has given some of them away
+     */
+    public void checkKept(BitSet slots) throws RetryLaterException, InterruptedException {
+        BitSet gone = (BitSet) slots.clone();
+        gone.andNot(mine().taken());
+        if (!gone.isEmpty()) {
+            throw new SlotsMovedException("slots left source shard " + custody.shard(lane) + " during its full copy");
+        }
+    }
+
+    /**
+     * Checks the slots before a full copy, whose snapshot has the slots that the shard owned at that time.
+     *
+     * @throws RetryLaterException if slots are migrating or importing
+     * @throws SlotsMovedException if it owns other slots than the lane has
+     */
+    public void checkRest() throws RetryLaterException, InterruptedException {
+        settle();
+        SlotView mine = mine();
+        if (!mine.isAtRest() || RunningImports.at(nodes, custody.shard(lane))) {
+            throw new RetryLaterException("slots of source shard " + custody.shard(lane)
+                    + " are moving; a full copy begins when they have stopped");
+        }
+        if (!mine.owned().equals(custody.slots(lane))) {
+            throw new SlotsMovedException("source shard " + custody.shard(lane) + " owns other slots than before");
+        }
+    }
+}

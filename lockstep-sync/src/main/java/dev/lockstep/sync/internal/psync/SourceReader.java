@@ -1,0 +1,227 @@
+package dev.lockstep.sync.internal.psync;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.server.ExpiryTimes;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.source.KeyConflicts;
+import dev.lockstep.sync.internal.source.SourceNodes;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.internal.Keyspace;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/** Reads single values of a source shard, each with the offset at which it was read. Connects on first use. Confined to one thread. */
+public final class SourceReader implements AutoCloseable {
+    /* One transaction reads the value, its expiry time and the replication offset, so no write comes in between. It runs on the
+     * primary, because a replica hides a key that has expired by its own clock before the primary deletes it. */
+
+    private static final long MOST_BYTES = 64L << 20;
+    private static final long TOGETHER_BYTES = 32L << 20;
+
+    /**
+     * @param payload as DUMP gives it; null if there is no such key
+     * @param expireAt milliseconds since 1970; -1 if it does not expire
+     * @param history in which the offset counts
+     */
+    @SuppressWarnings("ArrayRecordComponent") // nobody compares values
+    public record Value(DatabaseKey key, byte @Nullable [] payload, long expireAt, String history, long offset) {}
+
+    private final String shard;
+    private final SourceNodes nodes;
+
+    /** @param nodes this object closes them */
+    public SourceReader(String shard, SourceNodes nodes) {
+        this.shard = shard;
+        this.nodes = nodes;
+    }
+
+    /**
+     * Reads as many of these keys as fit into memory together, and at least the first.
+     *
+     * @throws RetryLaterException if it may succeed later
+     * @throws DivergenceException if it cannot: a value is too large, or the source does not allow it
+     */
+    public List<Value> read(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+        ServerConnection node = nodes.of(shard);
+        boolean done = false;
+        try {
+            List<DatabaseKey> some = fitting(node, keys);
+            List<Value> values = new ArrayList<>();
+            List<CompletableFuture<Reply>> asked = new ArrayList<>();
+            List<CompletableFuture<Reply>> queued = new ArrayList<>();
+            int database = 0;
+            for (DatabaseKey key : some) {
+                if (key.database() != database) {
+                    database = key.database();
+                    queued.add(node.send(CommandWords.select(database)));
+                }
+                queued.add(node.send(CommandWords.of("MULTI")));
+                queued.add(node.send(command("DUMP", key)));
+                queued.add(node.send(node.expiries().about(key.bytes())));
+                queued.add(node.send(CommandWords.of("INFO", "replication")));
+                if (node.expiries() == ExpiryTimes.LEFT) {
+                    queued.add(node.send(CommandWords.of("TIME")));
+                }
+                asked.add(node.send(CommandWords.of("EXEC")));
+            }
+            if (database != 0) {
+                queued.add(node.send(CommandWords.select(0)));
+            }
+            for (CompletableFuture<Reply> each : queued) {
+                node.await(each, CommandWords.of("DUMP"));
+            }
+            for (int i = 0; i < asked.size(); i++) {
+                values.add(value(some.get(i), node.await(asked.get(i), CommandWords.of("DUMP")), node.expiries()));
+            }
+            done = true;
+            return values;
+        } catch (OperatorNeededException e) {
+            throw new DivergenceException("the source does not let keys be read one by one: " + e.getMessage());
+        } finally {
+            if (!done) {
+                close();
+            }
+        }
+    }
+
+    /** Those of the keys that a database has now. */
+    public List<byte[]> existing(int database, List<byte[]> keys) throws RetryLaterException, InterruptedException {
+        return keys.isEmpty() ? keys : KeyConflicts.existing(nodes.of(shard), database, keys);
+    }
+
+    /** See {@link KeyConflicts#find}. */
+    public @Nullable String conflicts(Selection selection) throws RetryLaterException, InterruptedException {
+        return KeyConflicts.find(nodes.of(shard), selection);
+    }
+
+    /** Whether a hash has none of these fields now, or is not there at all; false if the user may not ask. */
+    public boolean lacks(DatabaseKey key, Set<ByteBuffer> fields) throws RetryLaterException, InterruptedException {
+        ServerConnection node = nodes.of(shard);
+        List<byte[]> words = new ArrayList<>(List.of(ascii("HMGET"), key.bytes()));
+        for (ByteBuffer field : fields) {
+            byte[] name = new byte[field.remaining()];
+            field.duplicate().get(name);
+            words.add(name);
+        }
+        CompletableFuture<Reply> selected = node.send(CommandWords.select(key.database()));
+        CompletableFuture<Reply> values = node.send(CommandWords.of(words.toArray(byte[][]::new)));
+        if (key.database() != 0) {
+            node.send(CommandWords.select(0));
+        }
+        return node.awaitOrError(selected, CommandWords.of("SELECT")) instanceof Reply.Status
+                && node.awaitOrError(values, CommandWords.of("HMGET")) instanceof Reply.Many many
+                && many.elements().stream().allMatch(value -> value instanceof Reply.Nil);
+    }
+
+    private static CommandWords command(String name, DatabaseKey key) {
+        return CommandWords.of(ascii(name), key.bytes());
+    }
+
+    /** The keys that fit into memory together. */
+    private static List<DatabaseKey> fitting(ServerConnection node, List<DatabaseKey> keys)
+            throws RetryLaterException, InterruptedException {
+        List<CompletableFuture<Reply>> sizes = new ArrayList<>();
+        int database = 0;
+        for (DatabaseKey key : keys) {
+            if (key.database() != database) {
+                database = key.database();
+                node.send(CommandWords.select(database));
+            }
+            sizes.add(node.send(CommandWords.of(ascii("MEMORY"), ascii("USAGE"), key.bytes())));
+        }
+        if (database != 0) {
+            node.send(CommandWords.select(0));
+        }
+        List<DatabaseKey> some = new ArrayList<>();
+        long sum = 0;
+        for (int i = 0; i < keys.size(); i++) {
+            long size =
+                    node.await(sizes.get(i), CommandWords.of("MEMORY", "USAGE")).number(0);
+            if (size > MOST_BYTES) {
+                throw new DivergenceException("the " + keys.get(i) + " has " + size + " bytes, more than the "
+                        + MOST_BYTES + " up to which a key is copied by itself");
+            }
+            sum += size;
+            if (sum <= TOGETHER_BYTES || some.isEmpty()) {
+                some.add(keys.get(i));
+            }
+        }
+        return some;
+    }
+
+    /** The primary's position, which is past every write that preceded this call. */
+    public Position position() throws RetryLaterException, InterruptedException {
+        return positionIn(nodes.of(shard).ask(CommandWords.of("INFO", "replication")));
+    }
+
+    /** The primary's answer to a question, which may be a refusal. */
+    public Reply ask(CommandWords question) throws RetryLaterException, InterruptedException {
+        return nodes.of(shard).askOrError(question);
+    }
+
+    public Deployment deployment() {
+        return nodes.deployment();
+    }
+
+    /** The address of the shard's primary, as text for the user. */
+    public String primary() throws RetryLaterException, InterruptedException {
+        return nodes.of(shard).toString();
+    }
+
+    /** The id of the primary's process, which is new at each start; null if the server does not report it. */
+    public @Nullable String runId() throws RetryLaterException, InterruptedException {
+        String id = ask(CommandWords.of("INFO", "server")).info().field("run_id");
+        return id == null || id.isEmpty() ? null : id;
+    }
+
+    /** How many keys the shard has now, in all databases. */
+    public long keys() throws RetryLaterException, InterruptedException {
+        return nodes.of(shard).keyspace().stream().mapToLong(Keyspace::keys).sum();
+    }
+
+    private static Value value(DatabaseKey key, Reply reply, ExpiryTimes expiries) throws RetryLaterException {
+        List<Reply> told = reply.elements();
+        for (Reply each : told) {
+            if (each instanceof Reply.Failure failure) {
+                throw new OperatorNeededException("it answered with " + failure.text());
+            }
+        }
+        int expected = expiries == ExpiryTimes.LEFT ? 4 : 3;
+        if (told.size() != expected) {
+            throw new OperatorNeededException("its transaction had " + told.size() + " answers; expected " + expected);
+        }
+        Position position = positionIn(told.get(2));
+        return new Value(
+                key,
+                told.get(0).bytes(),
+                Math.max(-1, expiries.of(told.get(1), expected == 4 ? ExpiryTimes.millis(told.get(3)) : 0)),
+                position.history(),
+                position.offset());
+    }
+
+    private static Position positionIn(Reply info) throws RetryLaterException {
+        Position position = info.primaryPosition();
+        if (position == null) {
+            throw new RetryLaterException("the source shard has another primary");
+        }
+        return position;
+    }
+
+    @Override
+    public void close() {
+        nodes.close();
+    }
+}

@@ -1,0 +1,328 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.apply.CrossSlots;
+import dev.lockstep.sync.internal.apply.Plan;
+import dev.lockstep.sync.internal.apply.Planner;
+import dev.lockstep.sync.internal.apply.TargetCommand;
+import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.Effect;
+import dev.lockstep.sync.internal.command.ExpectedReply;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.KeyDiffersException;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Applies a stream to the target unit by unit, from an offset that all slots have passed. Confined to one thread. */
+public final class StreamCopy {
+    /* Units are read ahead, and wait in the queues of their slots until they are sent.
+     *
+     * A command across slots, such as RENAME, must find its slots as the source had them. So all earlier commands are applied to
+     * these slots first. If one of its keys is in doubt, the command is skipped, and the keys that it would write are in doubt too. */
+
+    private static final int QUEUED_BYTES = 16 << 20;
+    private static final int QUEUED_UNITS = 100_000;
+    private static final long IDLE_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
+    /** Inspects units before they are applied. */
+    @FunctionalInterface
+    public interface Ahead {
+        /** These units, at least one, are about to be taken. */
+        void read(List<Unit> units) throws RetryLaterException, InterruptedException;
+    }
+
+    private final UnitsAhead ahead;
+    private final Planner planner;
+    private final CrossSlots crossSlots;
+    private final ApplyQueue queue;
+    private final TransactionSender sender;
+    private final KeysInDoubt doubts;
+
+    private final Ahead watcher;
+    private final @Nullable SlotGate gate;
+    private final ForeignCommands foreign;
+    private final Touches touches;
+    private final MappedKeys mapping;
+    /** The database that is selected from an offset on. */
+    private final TreeMap<Long, Integer> databases = new TreeMap<>();
+
+    private long units;
+    /** The end of the last unit that was taken. */
+    private long taken;
+
+    /**
+     * @param record where in the stream to begin
+     * @param gate holds back units of other lanes' slots; null if the source has no slots
+     */
+    public StreamCopy(
+            CommandStream stream,
+            ShardRecord record,
+            Planner planner,
+            CrossSlots crossSlots,
+            TransactionSender sender,
+            KeysInDoubt doubts,
+            Ahead watcher,
+            @Nullable SlotGate gate,
+            ForeignCommands foreign,
+            Touches touches,
+            MappedKeys mapping) {
+        this.mapping = mapping;
+
+        this.planner = planner;
+        this.crossSlots = crossSlots;
+        this.sender = sender;
+        this.queue = sender.queue();
+        this.doubts = doubts;
+        this.watcher = watcher;
+        this.gate = gate;
+        this.foreign = foreign;
+        this.touches = touches;
+        this.ahead = new UnitsAhead(stream, foreign);
+        this.taken = record.offset();
+        databases.put(taken, record.database());
+    }
+
+    /** The end of the last unit that has been read, and is applied or waits for that. */
+    public long taken() {
+        return taken;
+    }
+
+    /** Holds back the units that end after this offset, until the next call. */
+    void until(long offset) {
+        ahead.until(offset);
+    }
+
+    /** Whether all units have been taken that end at an offset or before it. */
+    boolean hasPassed(long offset) {
+        return taken >= offset || ahead.holdsOneBehind(offset);
+    }
+
+    /** The offset up to which the target holds everything. */
+    public long frontier() {
+        return queue.frontier();
+    }
+
+    /** As {@link KeysInDoubt#heldUpTo}. */
+    public long heldUpTo() {
+        return doubts.heldUpTo();
+    }
+
+    /** The latest offset from which a later session may read the stream. */
+    public long resumable() {
+        return gate == null ? frontier() : gate.imports().resumable(frontier());
+    }
+
+    /** How many units have been read. */
+    public long units() {
+        return units;
+    }
+
+    /**
+     * Reads and applies what is there; returns after a while, or when there is nothing to do for the moment.
+     *
+     * @param patient whether it waits a little for something to arrive
+     */
+    public void turn(boolean patient) throws RetryLaterException, InterruptedException, IOException {
+        boolean waits = !queue.isEmpty();
+        if (queue.bytes() < QUEUED_BYTES && queue.units() < QUEUED_UNITS) {
+            follow(ahead.read(QUEUED_BYTES - queue.bytes(), waits || !patient ? 0 : IDLE_WAIT_NANOS));
+        }
+        sender.turn();
+    }
+
+    /** Follows slots that move at once, before anything else sees the units. */
+    private void follow(List<Unit> read) throws RetryLaterException, InterruptedException, IOException {
+        if (gate == null) {
+            takeAll(read);
+            return;
+        }
+        List<Unit> followed = new ArrayList<>(read.size());
+        for (Unit unit : read) {
+            if (SlotImports.hasNews(unit)) {
+                takeAll(followed);
+                followed = new ArrayList<>();
+                drain();
+            }
+            followed.add(gate.imports().follow(unit));
+        }
+        takeAll(followed);
+    }
+
+    private void takeAll(List<Unit> units) throws RetryLaterException, InterruptedException {
+        if (!units.isEmpty()) {
+            List<Unit> mapped = mapping.atTarget(units);
+            watcher.read(mapped);
+            sender.storeDoubts();
+            for (int i = 0; i < units.size(); i++) {
+                take(mapped.get(i), units.get(i));
+            }
+            sender.storeDoubts();
+        }
+    }
+
+    /** Applies all that has been read. */
+    public void drain() throws RetryLaterException, InterruptedException {
+        sender.drain(null);
+    }
+
+    /** @param atSource the same unit with the source's names, whose slots the gate needs */
+    private void take(Unit unit, Unit atSource) throws RetryLaterException, InterruptedException {
+        units++;
+        taken = unit.to();
+        if (databases.lastEntry().getValue() != unit.databaseAfter()) {
+            databases.put(unit.to(), unit.databaseAfter());
+        }
+        Plan plan = plan(unit);
+        touches.tell(unit);
+        if (queue.hasStepWithin(unit.from(), unit.to())) {
+            doubts.replayedInSteps(unit);
+            sender.storeDoubts();
+        }
+        if (planner.isOfUnknownTime()) {
+            doubts.suspectTimes(unit);
+        }
+        if (gate != null && !gate.isOwn(atSource) && !isHeld(unit, plan)) {
+            drain();
+            if (!gate.admits(atSource)) {
+                queue.add(unit.to(), Map.of());
+                return;
+            }
+            if (!planner.isGraceful() && gate.hasWaitedLong()) {
+                throw new RetryLaterException("what waited for another source shard is late now");
+            }
+        }
+        if (plan.isLocal()) {
+            noteReplayed(unit.to(), plan.local());
+            queue.add(unit.to(), plan.local());
+        } else {
+            takeSteps(unit, plan);
+        }
+    }
+
+    /** If the copy has to stop at a unit, the target first gets everything before it. */
+    private Plan plan(Unit unit) throws RetryLaterException, InterruptedException {
+        try {
+            return planner.plan(unit, this::takeForeign);
+        } catch (OperatorNeededException refusal) {
+            sender.storeDoubts();
+            drain();
+            throw refusal;
+        }
+    }
+
+    /** Puts the keys of an unknown command in doubt, so that they are read again at the source. */
+    private boolean takeForeign(int database, CommandWords command) throws RetryLaterException, InterruptedException {
+        List<byte[]> keys = foreign.keys(command);
+        if (keys == null) {
+            return false;
+        }
+        if (ReplicatedCommand.of(command) == null) { // its words still have the source's names
+            keys = mapping.names(keys);
+        }
+        touches.tell(database, keys);
+        keys.forEach(key -> doubts.add(DatabaseKey.of(database, key)));
+        return true;
+    }
+
+    /** Whether the unit was applied before. Its slot may have moved to another shard since. */
+    private boolean isHeld(Unit unit, Plan plan) {
+        return plan.isLocal()
+                && !plan.local().isEmpty()
+                && plan.local().keySet().stream().allMatch(slot -> queue.holdsAlready(slot, unit.to()));
+    }
+
+    /** A command that its slot holds already is not sent, so no reply will check it. */
+    private void noteReplayed(long offset, Map<Integer, List<TargetCommand>> bySlot) {
+        bySlot.forEach((slot, commands) -> {
+            if (queue.holdsAlready(slot, offset)) {
+                commands.forEach(command -> doubts.replayed(command.database(), command.words()));
+            }
+        });
+    }
+
+    private void takeSteps(Unit unit, Plan plan) throws RetryLaterException, InterruptedException {
+        Steps steps = new Steps();
+        int left = plan.steps().size();
+        for (Plan.Step step : plan.steps()) {
+            steps.offset = unit.to() - (long) Steps.PARTS * left-- - 1;
+            if (step instanceof Plan.Step.Local local) {
+                noteReplayed(++steps.offset, local.bySlot());
+                queue.addStep(steps.offset, local.bySlot());
+            } else if (step instanceof Plan.Step.Crossing crossing) {
+                cross(crossing, steps);
+            }
+        }
+        queue.add(unit.to(), Map.of());
+    }
+
+    private void cross(Plan.Step.Crossing crossing, Steps steps) throws RetryLaterException, InterruptedException {
+        Effect.Keyed keyed = crossing.effect().keyed();
+        sender.drain(keyed == null ? null : keyed.slots());
+        CommandWords words = keyed == null ? null : keyed.words();
+        if (words != null && doubts.follow(crossing.database(), words)) {
+            return;
+        }
+        try {
+            crossSlots.apply(crossing, steps);
+        } catch (KeyDiffersException e) {
+            if (words == null) {
+                throw new DivergenceException(String.valueOf(e.getMessage()));
+            }
+            doubts.report(
+                    new TargetCommand(crossing.database(), words, ExpectedReply.ANY),
+                    new TargetCommand.Mismatch(String.valueOf(e.getMessage())));
+            doubts.take();
+        }
+    }
+
+    /**
+     * The parts of a unit's steps. Each has its own offset within the unit, counted from the unit's end, so it does not depend on
+     * how the bytes arrived. A unit has many more bytes than parts.
+     */
+    private final class Steps implements CrossSlots.Parts {
+        /** The most parts that one step has. */
+        static final int PARTS = 2;
+
+        private long offset;
+
+        @Override
+        public boolean next(int slot) {
+            return !queue.holdsAlready(slot, ++offset);
+        }
+
+        @Override
+        public boolean isPast(int slot) {
+            return queue.holdsAlready(slot, offset);
+        }
+
+        @Override
+        public void commit(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException {
+            commitLater(slot, commands);
+            sender.drain(Set.of(slot));
+        }
+
+        @Override
+        public void commitLater(int slot, List<TargetCommand> commands) {
+            queue.addStep(offset, Map.of(slot, commands));
+        }
+    }
+
+    /** The database that is selected at an offset. Later calls must not pass a smaller offset. */
+    public int databaseAt(long offset) {
+        Map.Entry<Long, Integer> before = databases.floorEntry(offset);
+        databases.headMap(before.getKey()).clear();
+        return before.getValue();
+    }
+}

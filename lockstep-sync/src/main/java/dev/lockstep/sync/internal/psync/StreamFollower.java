@@ -1,0 +1,166 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.apply.CrossSlots;
+import dev.lockstep.sync.internal.apply.Planner;
+import dev.lockstep.sync.internal.command.AllowedLosses;
+import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.TargetFit;
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Follows the stream of a source shard whose snapshot the target has, until it is stopped. Confined to one thread. */
+final class StreamFollower {
+
+    private static final long SETTLE_EVERY = TimeUnit.SECONDS.toNanos(1);
+    private static final Duration LATE_KEYS = Duration.ofSeconds(1);
+    private static final int COMMANDS_TOGETHER = 2_048;
+    /** With more lag a live copy counts as behind. */
+    private static final long MOST_LAG_MILLIS = 1_000;
+
+    /** The shard's copy, as the follower needs it. */
+    interface Owner {
+        boolean isStopped();
+
+        /** Called at once, on an event loop, if a transaction failed and its effect is unknown. */
+        void diverged(String why);
+
+        /** Called repeatedly while the target is in step, and no key is known to differ. */
+        void equal();
+    }
+
+    private final CopySession session;
+    private final CopyContext context;
+    private final ShardRecordWriter memory;
+    private final Generation generation;
+    private final @Nullable ShardGate gate;
+    private final Owner owner;
+
+    /** @param gate null if the source has no slots */
+    StreamFollower(
+            CopySession session,
+            ShardRecordWriter memory,
+            Generation generation,
+            @Nullable ShardGate gate,
+            Owner owner) {
+        this.session = session;
+        this.context = session.context();
+        this.memory = memory;
+        this.generation = generation;
+        this.gate = gate;
+        this.owner = owner;
+    }
+
+    /** @param doubts those of earlier sessions */
+    void run(KeysInDoubt doubts) throws RetryLaterException, InterruptedException, IOException {
+        ShardRecord record = memory.record();
+        generation.releaseSnapshot();
+        ApplyQueue queue = new ApplyQueue(record.offset(), COMMANDS_TOGETHER);
+        session.store().checkpoints(record).forEach(queue::holds);
+        DoubtStore keptDoubts = session.doubtStore();
+        doubts.at(record.offset());
+        doubts.begin(keptDoubts.read(context.selection()), record.phase() != ShardRecord.Phase.CATCH_UP);
+        KeyRepair repair =
+                new KeyRepair(doubts, keptDoubts, session.reader(), repairedShard(), session.primaries(), context);
+        Planner planner = new Planner(
+                new TargetFit(
+                        context.shape(),
+                        context.targetFormat(),
+                        new AllowedLosses(context.losses(), context.leftOut())),
+                context.selection(),
+                context.wallClock(),
+                generation.arrivals());
+        CatchUp pace = new CatchUp(memory, planner, doubts, session, generation);
+        StreamCopy copy = new StreamCopy(
+                new CommandStream(generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK),
+                record,
+                planner,
+                new CrossSlots(session.primaries(), session.slots(), context.selection(), context.libraries()),
+                new TransactionSender(queue, session.primaries(), record, doubts, keptDoubts, owner::diverged),
+                doubts,
+                pace,
+                gate == null ? null : gate.gate(),
+                new ForeignCommands(session.reader(), context.leftOut()),
+                new Touches(context.touched(), context.selection()),
+                new MappedKeys(session.reader(), context.selection()));
+        if (gate != null) {
+            gate.streams(copy, planner, pace);
+        }
+        follow(copy, pace, doubts, repair);
+        copy.drain();
+    }
+
+    private void follow(StreamCopy copy, CatchUp pace, KeysInDoubt doubts, KeyRepair repair)
+            throws RetryLaterException, InterruptedException, IOException {
+        DurableFrontier durable =
+                new DurableFrontier(session.replicated(), memory.record().offset(), context.now());
+        boolean settled = gate == null;
+        boolean guarded = false;
+        Promptness promptness = new Promptness(generation.end(), context::now);
+        Promptness repaired = new Promptness(generation.end(), context::now, LATE_KEYS);
+        while (!owner.isStopped()) {
+            if (pace.isLive() && !guarded) {
+                new SnapshotChecks(session).arm(); // before the progress shows the caller that the copy is live
+                guarded = true;
+            }
+            session.progress().phase(memory.phase());
+            copy.turn(pace.isPatient());
+            session.check(generation);
+            if (gate != null) {
+                gate.publish();
+                settled = gate.takeover().isDue(SETTLE_EVERY) ? gate.takeover().settle() : settled;
+            }
+            doubts.at(copy.frontier());
+            long lag = session.progress().stream(doubts.heldUpTo(), copy.frontier(), generation.end(), copy.units());
+            boolean streams = session.source().isStreaming();
+            pace.turn(
+                    copy,
+                    promptness.isPrompt(copy.frontier(), generation.end()) && settled && streams,
+                    lag > MOST_LAG_MILLIS || !streams);
+            if (pace.mayRepair()) {
+                repair.turn(copy, generation);
+            } else {
+                repair.rest(copy);
+            }
+            // While unknown commands keep arriving, some key is always in doubt.
+            if (repair.isDone() || (pace.mayRepair() && repaired.isPrompt(doubts.heldUpTo(), copy.frontier()))) {
+                pace.repaired();
+                if (pace.isLive()) {
+                    owner.equal();
+                }
+            }
+            if (durable.turn(copy.resumable(), context.now())) {
+                memory.write(memory.record()
+                        .at(
+                                generation.historyAt(durable.offset()),
+                                durable.offset(),
+                                copy.databaseAt(durable.offset())));
+                generation.release(durable.offset());
+            }
+        }
+    }
+
+    private KeyRepair.Shard repairedShard() {
+        return new KeyRepair.Shard() {
+            @Override
+            public boolean has(int slot) {
+                return gate == null || gate.has(slot);
+            }
+
+            @Override
+            public boolean takes(int slot) throws RetryLaterException, InterruptedException {
+                return gate != null && gate.takeover().takes(slot);
+            }
+
+            @Override
+            public void repaired() throws RetryLaterException, InterruptedException {
+                memory.write(memory.record().repaired());
+            }
+        };
+    }
+}

@@ -1,0 +1,83 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.EffectDecision;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.outlet.TouchedKeys;
+import java.util.List;
+
+/** Tells {@link TouchedKeys} which of the selected keys a unit may have changed at the source. Thread-safe. */
+public final class Touches {
+    /* This class reads the unit's commands, not the plan. So it reports a key even if the target gets no command for it. */
+
+    private final TouchedKeys touched;
+    private final Selection selection;
+
+    public Touches(TouchedKeys touched, Selection selection) {
+        this.touched = touched;
+        this.selection = selection;
+    }
+
+    /** Tells the keys of the commands that {@link ReplicatedCommand} lists. Only the source can name those of the others. */
+    void tell(Unit unit) {
+        if (!touched.isHeard()) {
+            return;
+        }
+        for (int i = 0; i < unit.count(); i++) {
+            ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
+            if (command != null) {
+                try {
+                    tell(command, unit.database(i), unit.command(i));
+                } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException malformed) {
+                    touched.everything();
+                }
+            }
+        }
+    }
+
+    /** Tells the keys that the source has named for a command. */
+    void tell(int database, List<byte[]> keys) {
+        if (touched.isHeard()) {
+            keys.forEach(key -> tell(database, key));
+        }
+    }
+
+    private void tell(ReplicatedCommand command, int database, CommandWords words) {
+        switch (command) {
+            case FLUSHDB -> tellAll(database, database);
+            case SWAPDB -> tellAll(Math.toIntExact(words.number(1)), Math.toIntExact(words.number(2)));
+            case FLUSHALL, SFLUSH, CLUSTER_FLUSHSLOT, TRIMSLOTS, CLUSTER_SYNCSLOTS -> touched.everything();
+            case MOVE -> {
+                tell(database, words.bytes(1));
+                tell(EffectDecision.otherDatabase(command, words), words.bytes(1));
+            }
+            case COPY -> {
+                int other = EffectDecision.otherDatabase(command, words);
+                tell(database, words.bytes(1));
+                tell(other < 0 ? database : other, words.bytes(2));
+            }
+            default -> {
+                // All keys, not only the destination: a key too many costs one comparison, a key too few a wrong
+                // verdict.
+                for (int place : command.keys().of(words)) {
+                    tell(database, words.bytes(place));
+                }
+            }
+        }
+    }
+
+    private void tellAll(int one, int other) {
+        if (selection.hasDatabase(one) || selection.hasDatabase(other)) {
+            touched.everything();
+        }
+    }
+
+    private void tell(int database, byte[] key) {
+        if (selection.copies(DatabaseKey.of(database, key))) {
+            touched.key(database, key);
+        }
+    }
+}

@@ -1,0 +1,193 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.apply.TargetCommand;
+import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.outlet.TargetStore;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import io.netty.buffer.ByteBuf;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Sends the queued transactions to the nodes of the target, and processes the replies. Confined to one thread. */
+public final class TransactionSender {
+    /* Each node gets the queued commands of its slots in one batch, and the next batch when all are answered. So a slower node gets
+     * larger batches. */
+
+    private static final int BATCH_BYTES = 512 << 10;
+    private static final long REPLY_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+
+    /** How a transaction ended. */
+    private record Ending(
+            SentTransaction of,
+            Reply.@Nullable Failure refusal,
+            @Nullable String trouble) {}
+
+    private final ApplyQueue queue;
+    private final TargetNodes primaries;
+    private final KeysInDoubt doubts;
+    private final DoubtStore kept;
+    private final Consumer<String> diverged;
+    private final byte[] field;
+    private final long copyId;
+    private final LinkedBlockingQueue<Ending> endings = new LinkedBlockingQueue<>();
+    private final Map<TargetNode, Integer> underWay = new HashMap<>();
+    private final Set<TargetNode> busy = new HashSet<>();
+
+    /** @param diverged called at once, on an event loop, if a transaction failed and its effect is unknown */
+    public TransactionSender(
+            ApplyQueue queue,
+            TargetNodes primaries,
+            ShardRecord record,
+            KeysInDoubt doubts,
+            DoubtStore kept,
+            Consumer<String> diverged) {
+        this.queue = queue;
+        this.primaries = primaries;
+        this.doubts = doubts;
+        this.kept = kept;
+        this.diverged = diverged;
+        this.field = TargetStore.fieldBytes(record.lane());
+        this.copyId = record.copyId();
+    }
+
+    ApplyQueue queue() {
+        return queue;
+    }
+
+    /** Sends what may be sent; waits a little for answers if some are due. */
+    void turn() throws RetryLaterException, InterruptedException {
+        sendAll();
+        if (!busy.isEmpty()) {
+            settleAll();
+            sendAll();
+        }
+        checkOutlets();
+    }
+
+    /** Continues until these slots have nothing queued; all slots if null. */
+    void drain(@Nullable Set<Integer> slots) throws RetryLaterException, InterruptedException {
+        while (slots == null ? !queue.isEmpty() : !queue.isEmpty(slots)) {
+            sendAll();
+            settleAll();
+            checkOutlets();
+        }
+    }
+
+    /** Processes the finished transactions; waits a little if there is none. */
+    private void settleAll() throws RetryLaterException, InterruptedException {
+        Ending ending = endings.poll(REPLY_WAIT_NANOS, TimeUnit.NANOSECONDS);
+        for (; ending != null; ending = endings.poll()) {
+            settle(ending);
+        }
+        storeDoubts();
+    }
+
+    void storeDoubts() throws RetryLaterException, InterruptedException {
+        kept.keep(doubts);
+    }
+
+    private void checkOutlets() throws RetryLaterException {
+        for (TargetNode primary : primaries.all()) {
+            primary.check();
+        }
+    }
+
+    private void sendAll() throws RetryLaterException, InterruptedException {
+        for (TargetNode primary : primaries.all()) {
+            if (!busy.contains(primary)) {
+                List<ApplyQueue.Transaction> taken = queue.take(slot -> primaries.owns(primary, slot), BATCH_BYTES);
+                if (!taken.isEmpty()) {
+                    send(primary, taken);
+                }
+            }
+        }
+    }
+
+    private void send(TargetNode primary, List<ApplyQueue.Transaction> transactions)
+            throws RetryLaterException, InterruptedException {
+        primary.take(transactions.stream()
+                .mapToInt(transaction -> transaction.commands().size())
+                .sum());
+        ByteBuf out = primary.link().buffer(BATCH_BYTES);
+        List<SentTransaction> sent = transactions.stream()
+                .map(transaction -> new SentTransaction(transaction, new Outcomes()))
+                .toList();
+        int replies = 0;
+        for (SentTransaction each : sent) {
+            each.writeTo(out, primaries.own(), field, copyId);
+            replies += each.replies();
+        }
+        busy.add(primary);
+        underWay.put(primary, sent.size());
+        int[] current = {0, 0};
+        primary.send(out, replies, reply -> {
+            SentTransaction each = sent.get(current[0]);
+            each.accept(reply);
+            if (++current[1] == each.replies()) {
+                current[0]++;
+                current[1] = 0;
+            }
+        });
+    }
+
+    private final class Outcomes implements SentTransaction.Outcome {
+        @Override
+        public void committed(SentTransaction transaction) {
+            endings.add(new Ending(transaction, null, null));
+        }
+
+        @Override
+        public void differed(TargetCommand command, TargetCommand.Mismatch mismatch) {
+            doubts.report(command, mismatch);
+        }
+
+        @Override
+        public void refused(SentTransaction transaction, Reply.Failure why) {
+            endings.add(new Ending(transaction, why, null));
+        }
+
+        @Override
+        public void diverged(SentTransaction transaction, String why) {
+            diverged.accept(why);
+            endings.add(new Ending(transaction, null, why));
+        }
+    }
+
+    private void settle(Ending ending) throws RetryLaterException {
+        ApplyQueue.Transaction transaction = ending.of().transaction();
+        TargetNode primary = primaries.of(transaction.slot());
+        Reply.Failure refusal = ending.refusal();
+        if (refusal != null && refusal.isPassing()) {
+            throw new RetryLaterException(primary.node() + " answered: " + refusal.text(), refusal.code());
+        }
+        if (refusal != null) {
+            throw new OperatorNeededException(
+                    primary.node() + " refused a command of the units up to offset " + transaction.end() + ": "
+                            + refusal.text() + ". Nothing was left out; fix the cause, and start again");
+        }
+        if (ending.trouble() != null) {
+            throw new DivergenceException(
+                    "the transaction up to offset " + transaction.end() + " went wrong: " + ending.trouble());
+        }
+        doubts.take();
+        if (!doubts.isEmpty()) {
+            transaction.commands().forEach(command -> doubts.follow(command.database(), command.words()));
+        }
+        queue.committed(transaction);
+        if (underWay.merge(primary, -1, Integer::sum) == 0) {
+            busy.remove(primary);
+        }
+    }
+}

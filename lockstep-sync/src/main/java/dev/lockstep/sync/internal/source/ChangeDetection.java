@@ -1,0 +1,99 @@
+package dev.lockstep.sync.internal.source;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.server.ChangeFeed;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.NodeAddress;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How a copy key by key learns which keys have changed.
+ *
+ * @param certain whether the servers are known to tell of all changes; if not, a round has to show it
+ * @param why the servers' answers that ruled out the better kinds; empty for tracking
+ */
+public record ChangeDetection(Kind kind, boolean certain, String why) {
+
+    /** From the best to the worst. */
+    public enum Kind {
+        TRACKING,
+        EVENTS,
+        NONE
+    }
+
+    public static final CommandWords SETTING = CommandWords.of("CONFIG", "GET", "notify-keyspace-events");
+
+    private static final ChangeFeed.Listener DEAF = new ChangeFeed.Listener() {
+        @Override
+        public void key(byte[] key) {}
+
+        @Override
+        public void everything() {}
+
+        @Override
+        public void broken(String why) {}
+    };
+
+    /** The best kind that all of these primaries allow. Changes nothing there. */
+    public static ChangeDetection offeredBy(ServerAccess source, List<NodeAddress> primaries)
+            throws RetryLaterException, InterruptedException {
+        String noTracking;
+        try {
+            for (NodeAddress node : primaries) {
+                ChangeFeed.tracking(source, node, DEAF).close();
+            }
+            return new ChangeDetection(Kind.TRACKING, true, "");
+        } catch (OperatorNeededException e) {
+            noTracking = String.valueOf(e.getMessage()).strip();
+        }
+        boolean certain = true;
+        for (NodeAddress node : primaries) {
+            try (ServerConnection probe = source.probe(node)) {
+                String flags = flags(probe.askOrError(SETTING));
+                if (flags != null && !tellAll(flags)) {
+                    return new ChangeDetection(
+                            Kind.NONE,
+                            false,
+                            noTracking + "; its notify-keyspace-events is '" + flags
+                                    + "', and would have to hold E and A");
+                }
+                certain &= flags != null;
+                ChangeFeed.events(source, node, DEAF).close();
+            } catch (OperatorNeededException e) {
+                return new ChangeDetection(Kind.NONE, false, noTracking + "; " + e.getMessage());
+            }
+        }
+        return new ChangeDetection(Kind.EVENTS, certain, noTracking);
+    }
+
+    /** The flags in a reply to {@link #SETTING}; null if the server hides them. */
+    public static @Nullable String flags(Reply reply) {
+        List<Reply> setting = reply.elements();
+        return setting.size() == 2 ? setting.get(1).string() : null;
+    }
+
+    public static boolean tellAll(@Nullable String flags) {
+        return flags != null && flags.contains("E") && flags.contains("A");
+    }
+
+    /** A sentence for the user, without its full stop. */
+    public String describe() {
+        return switch (kind) {
+            case TRACKING -> "CLIENT TRACKING tells which keys change";
+            case EVENTS ->
+                "Keyspace events tell which keys change (" + why + ")"
+                        + (certain
+                                ? ""
+                                : ". The source does not show whether notify-keyspace-events holds E and A, so rounds read all"
+                                        + " keys again and again until events are seen to tell of every change");
+            case NONE ->
+                "Nothing tells which keys change (" + why
+                        + "), so rounds read all keys again and again, and the target lags by a round";
+        };
+    }
+}

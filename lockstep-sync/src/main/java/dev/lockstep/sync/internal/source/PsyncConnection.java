@@ -1,0 +1,368 @@
+package dev.lockstep.sync.internal.source;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerLink;
+import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.sync.internal.spool.SnapshotFile;
+import dev.lockstep.sync.internal.spool.Spool;
+import dev.lockstep.sync.internal.spool.SpoolFullException;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
+import dev.lockstep.topology.internal.InfoText;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.EventLoop;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** One replication connection to one node. It ignores all events after its end. */
+final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake {
+
+    /* The server takes sync for a replica. It counts acknowledging replicas for WAIT, and FAILOVER promotes one that
+     * has acknowledged everything. Neither may apply to sync, whose data cannot be read or promoted. (A primary that
+     * got FAILOVER while sync acknowledged its offset became a replica of port 0, and refused writes until the
+     * failover was aborted by hand.) So sync always acknowledges offset 0 to a primary. The cost: on an orderly
+     * shutdown a primary waits shutdown-timeout, 10 s, for its replicas, unless that is turned off. A replica gets
+     * the true offset: it has neither WAIT nor FAILOVER, its shutdown waits a second at most, and it drops the
+     * connection when it is promoted. If the user may not call INFO, the node is assumed to be a primary.
+     * min-replicas-to-write counts every replica that acknowledges, at any offset.
+     * Only reading from a replica avoids that.
+     *
+     * REPLCONF GETACK in the stream is not answered: it comes from a client's WAIT.
+     *
+     * The server's INFO lists sync with the port that it announces. Without one it shows 0, which clients that look for replicas
+     * there skip or fail to reach. Sentinel lists port 0 as a replica that is down and never promoted, and keeps it until SENTINEL
+     * RESET. It ignores a port that cannot exist. So sync announces such a port in a Sentinel group, whose clients ask the
+     * sentinels. Elsewhere it announces none, because some clients fail to parse such a port in INFO. */
+
+    /** In a failover, the promoted replica seems to have left its shard until the others learn of it. */
+    private static final int MOST_BEATS_OUTSIDE = 15;
+
+    private static final String NO_PORT = "65536";
+    private static final int FIRST_ACKNOWLEDGEMENTS = 20;
+    private static final int FIRST_ACKNOWLEDGEMENT_MILLIS = 50;
+
+    /** The source that opened the connection. */
+    interface Owner {
+        boolean has(PsyncConnection connection);
+
+        void is(SourceState state);
+
+        /** Whether a node answers other connections; must not block. */
+        boolean answersOthers(NodeAddress node);
+
+        /** As {@link PsyncSource.Nodes#hasLeft}. */
+        boolean hasLeft(NodeAddress node);
+
+        /** The connection works, so the next attempt need not wait. */
+        void works();
+
+        /** The node did not accept the connection; another attempt may follow. */
+        void refused(String why);
+
+        /** The connection ended after it was accepted; another attempt follows. */
+        void lost(String why);
+
+        /** Ends the connection, and receives nothing for a while. */
+        void rest(String why, boolean full);
+
+        /** Ends the connection for good. */
+        void stop(String why);
+    }
+
+    private final NodeAddress node;
+    private final EventLoop loop;
+    private final Spool spool;
+    private final SourceSettings settings;
+    private final SourceListener listener;
+    private final Owner owner;
+    private final Heartbeat heartbeat;
+    private final PsyncDecoder decoder = new PsyncDecoder(this);
+    private @Nullable ServerLink link;
+    private @Nullable Generation generation;
+    private boolean copying;
+    private boolean streaming;
+    private int beatsOutside;
+    private boolean saveFailed;
+    private @Nullable ReplicationInfo server;
+
+    PsyncConnection(
+            NodeAddress node,
+            EventLoop loop,
+            Spool spool,
+            SourceSettings settings,
+            SourceListener listener,
+            Owner owner) {
+        this.node = node;
+        this.loop = loop;
+        this.spool = spool;
+        this.settings = settings;
+        this.listener = listener;
+        this.owner = owner;
+        this.heartbeat = new Heartbeat(settings, () -> owner.answersOthers(node));
+    }
+
+    private boolean isOver() {
+        return !owner.has(this);
+    }
+
+    void opened(ServerLink made) {
+        link = made;
+        if (isOver()) {
+            made.close();
+            return;
+        }
+        tick();
+        ask(CommandWords.of("PING"), () -> {
+            if (settings.hideFromSentinel()) {
+                ask(CommandWords.of("REPLCONF", "listening-port", NO_PORT), this::capabilities);
+            } else {
+                capabilities();
+            }
+        });
+    }
+
+    /** See {@link ReplicaHandshake} for why it depends on the server. */
+    private void capabilities() {
+        link().ask(CommandWords.of("INFO"), reply -> {
+            InfoText info = reply.info();
+            saveFailed = "err".equals(info.field("rdb_last_bgsave_status"));
+            greet(ReplicaHandshake.of(info));
+        });
+    }
+
+    private void greet(List<CommandWords> words) {
+        if (isOver()) {
+            return;
+        }
+        if (words.isEmpty()) {
+            link().ask(CommandWords.of("INFO", "replication"), reply -> {
+                server = reply.replication();
+                psync();
+            });
+        } else {
+            ask(words.get(0), () -> greet(words.subList(1, words.size())));
+        }
+    }
+
+    private void ask(CommandWords command, Runnable then) {
+        link().ask(command, reply -> {
+            heartbeat.heard();
+            if (reply instanceof Reply.Failure failure) {
+                refused(failure.text());
+            } else if (!isOver()) {
+                then.run();
+            }
+        });
+    }
+
+    private ServerLink link() {
+        ServerLink made = link;
+        if (made == null) {
+            throw new IllegalStateException("Not connected");
+        }
+        return made;
+    }
+
+    private void psync() {
+        if (isOver()) {
+            return;
+        }
+        Generation current = spool.current();
+        CommandWords command = settings.psync().command("?", "-1");
+        if (current != null && current.canContinue()) {
+            generation = current;
+            if (server == null || current.isContinuedBy(server)) {
+                command = settings.psync().command(current.history(), Long.toString(current.end() + 1));
+            }
+        }
+        link().stream(command, this::received);
+    }
+
+    private void received(ByteBuf bytes) {
+        if (isOver()) {
+            return;
+        }
+        heartbeat.heard();
+        try {
+            decoder.feed(bytes);
+        } catch (IOException e) {
+            boolean full = e instanceof SpoolFullException;
+            String why = full ? String.valueOf(e.getMessage()) : "the spool cannot be written: " + e;
+            if (copying) {
+                owner.stop("The full copy from " + node + " was given up: " + why);
+            } else {
+                owner.rest("Nothing is received from " + node + ": " + why, full);
+            }
+        }
+    }
+
+    @Override
+    public void copyBegins(String history, long offset) throws IOException {
+        Generation before = generation;
+        String why = before == null
+                ? "the spool had nothing to continue"
+                : node + " could not continue " + before + " and offered " + history.substring(0, 8) + "@" + offset;
+        copying = true;
+        Generation begun = spool.beginCopy(history, offset);
+        generation = begun;
+        owner.is(new SourceState.Copying(node, begun));
+        listener.copyBegan(begun, before, node, why);
+    }
+
+    private Generation generation() {
+        Generation present = generation;
+        if (present == null) {
+            throw new OperatorNeededException(node + " answered +CONTINUE where nothing was to be continued");
+        }
+        return present;
+    }
+
+    private SnapshotFile snapshot() {
+        SnapshotFile file = generation().snapshot();
+        if (file == null) {
+            throw new IllegalStateException("The snapshot was let go of while it arrived");
+        }
+        return file;
+    }
+
+    @Override
+    public void snapshotBegins(long length) throws IOException {
+        if (length >= 0) {
+            snapshot().expect(length);
+        }
+    }
+
+    @Override
+    public void snapshot(ByteBuf bytes) throws IOException {
+        snapshot().append(bytes);
+    }
+
+    @Override
+    public void snapshotEnds() {
+        Generation present = generation();
+        present.snapshotComplete();
+        stream(present, present.end());
+        listener.snapshotArrived(present);
+    }
+
+    @Override
+    public void continued(String history) throws IOException {
+        Generation present = generation();
+        if (server != null
+                && !history.isEmpty()
+                && !history.equals(server.position().history())) {
+            lost("its history changed while it was asked"); // so it may lack what the target holds
+            return;
+        }
+        if (!history.isEmpty()) {
+            present.continuedAs(history);
+        }
+        stream(present, server == null ? present.end() : server.position().offset());
+        listener.continued(present, node);
+    }
+
+    /** @param written how much of the stream the server had written before this connection was made */
+    private void stream(Generation present, long written) {
+        present.arrivals()
+                .connected(present.end(), written, settings.wallClock().getAsLong());
+        copying = false;
+        streaming = true;
+        owner.is(new SourceState.Streaming(node, present));
+        beginStream(FIRST_ACKNOWLEDGEMENTS);
+    }
+
+    /**
+     * After a snapshot of unknown length the server holds back the stream until the first ACK. It ignores an ACK that arrives
+     * before it has noticed the end of its child process.
+     */
+    private void beginStream(int times) {
+        if (isOver() || times == 0) {
+            return;
+        }
+        acknowledge(generation());
+        loop.schedule(() -> beginStream(times - 1), FIRST_ACKNOWLEDGEMENT_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    private void acknowledge(Generation present) {
+        boolean ofReplica = server != null && server.role() == Role.REPLICA;
+        String held = ofReplica ? Long.toString(present.end()) : "0";
+        ByteBuf request = link().buffer(64);
+        CommandWords.of("REPLCONF", "ACK", held).writeTo(request);
+        link().send(request, 0, reply -> {});
+    }
+
+    @Override
+    public void stream(ByteBuf bytes) throws IOException {
+        Generation present = generation();
+        present.append(bytes);
+        present.arrivals().arrived(present.end(), settings.wallClock().getAsLong());
+    }
+
+    private void tick() {
+        if (isOver()) {
+            return;
+        }
+        String silence = heartbeat.beat();
+        if (silence != null) {
+            lost(node + " has sent nothing for " + silence);
+            return;
+        }
+        // A detached replica goes on sending pings, but none of the shard's writes.
+        beatsOutside = owner.hasLeft(node) ? beatsOutside + 1 : 0;
+        if (beatsOutside >= MOST_BEATS_OUTSIDE) {
+            lost(node + " no longer follows the primary of its shard");
+            return;
+        }
+        if (streaming) {
+            owner.works();
+            acknowledge(generation());
+        }
+        loop.schedule(this::tick, settings.acknowledge().toNanos(), TimeUnit.NANOSECONDS);
+    }
+
+    @Override
+    public void refused(String answer) {
+        refused(answer, true);
+    }
+
+    /** @param connected false if the connection could not be made; {@code answer} then names the node already */
+    void refused(String answer, boolean connected) {
+        if (isOver()) {
+            return;
+        }
+        String why = PsyncRefusal.explain(node, connected ? settings.psync().hiddenIn(answer) : answer, connected);
+        if (PsyncRefusal.isFinal(answer)) {
+            owner.stop(why);
+        } else {
+            owner.refused(why);
+        }
+    }
+
+    @Override
+    public void lost(String why) {
+        if (isOver()) {
+            return;
+        }
+        String text = copying ? PsyncRefusal.brokenSnapshot(node, why, saveFailed) : node + ": " + why;
+        if (streaming || copying) {
+            owner.lost(text);
+        } else {
+            owner.refused(text);
+        }
+    }
+
+    /** Ends the connection. An incomplete snapshot is discarded, since no server can continue it. */
+    void end(String why) {
+        if (link != null) {
+            link.close();
+        }
+        if (copying && generation != null && !generation.canContinue()) {
+            spool.abandon(generation, why);
+        }
+    }
+}

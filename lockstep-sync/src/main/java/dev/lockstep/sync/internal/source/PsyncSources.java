@@ -1,0 +1,69 @@
+package dev.lockstep.sync.internal.source;
+
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.Shards;
+import dev.lockstep.sync.internal.spool.Spool;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Role;
+import dev.lockstep.topology.Shard;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** Makes the PSYNC connections that fill the spools of a source's shards. Thread-safe. */
+public final class PsyncSources {
+
+    private final ServerAccess source;
+    private final SourceSettings settings;
+
+    public PsyncSources(ServerAccess source, String psyncCommand, LongSupplier wallClock) {
+        this.source = source;
+        this.settings = SourceSettings.of(
+                        "lockstep-sync", source.deployment().mode() == Deployment.Mode.SENTINEL, wallClock)
+                .with(new PsyncName(psyncCommand));
+    }
+
+    public PsyncSource of(String shard, Spool spool, SourceListener listener) {
+        return new PsyncSource(source.opener(), source.loop(), nodesOf(shard), spool, settings, listener);
+    }
+
+    private PsyncSource.Nodes nodesOf(String name) {
+        return new PsyncSource.Nodes() {
+            @Override
+            public @Nullable NodeAddress get() {
+                Shard shard = source.shard(name);
+                return shard == null
+                        ? null
+                        : Shards.nodeToReplicate(shard)
+                                .orElseThrow(() ->
+                                        new OperatorNeededException("no node answers: " + Shards.describe(shard)));
+            }
+
+            @Override
+            public boolean answers(NodeAddress node) {
+                return source.shards().stream()
+                        .flatMap(shard -> shard.nodes())
+                        .noneMatch(known -> known.address().equals(node) && !known.reachable());
+            }
+
+            @Override
+            public boolean hasLeft(NodeAddress node) {
+                Shard shard = source.shard(name);
+                return shard != null && goesOnWithout(shard, node);
+            }
+        };
+    }
+
+    private static boolean goesOnWithout(Shard shard, NodeAddress node) {
+        Node primary = shard.primary();
+        return primary != null
+                && primary.reachable()
+                && !primary.address().equals(node)
+                && shard.replicas().stream()
+                        .filter(replica -> replica.address().equals(node))
+                        .map(Node::info)
+                        .allMatch(info -> info != null && info.role() == Role.PRIMARY);
+    }
+}

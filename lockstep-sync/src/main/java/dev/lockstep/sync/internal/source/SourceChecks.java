@@ -1,0 +1,124 @@
+package dev.lockstep.sync.internal.source;
+
+import dev.lockstep.sync.Preflight.Finding;
+import dev.lockstep.sync.Preflight.Weight;
+import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.topology.internal.Keyspace;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+
+/** Finds what a copy would do to a primary of the source, and what it needs from it. Pure functions. */
+public final class SourceChecks {
+
+    public static final String DISKLESS = "repl-diskless-sync";
+
+    /** The smallest backlog that a server keeps. */
+    private static final long LEAST_BACKLOG = 16 << 10;
+
+    private SourceChecks() {}
+
+    /**
+     * A server without replicas keeps a backlog once a copy is attached, and that counts for its {@code maxmemory}. A server
+     * that makes room by eviction does what it was set up to do, so only one that would refuse writes is refused.
+     *
+     * @param ignored whether the user chose to start anyway
+     */
+    public static Optional<Finding> memory(ServerFacts server, boolean ignored) {
+        long limit = server.number("maxmemory");
+        long backlog = server.number("repl_backlog_size");
+        long used = server.number("used_memory")
+                - server.number("mem_not_counted_for_evict")
+                - server.number("mem_replication_backlog");
+        if (limit == 0 || used + backlog <= limit || server.number("connected_slaves") > 0) {
+            return Optional.empty();
+        }
+        boolean makesRoom = used + backlog - evictable(server, used) <= limit;
+        String seen = server.address() + " of the source uses " + mib(used) + " of " + mib(limit)
+                + " (maxmemory), and a copy makes it"
+                + " keep a backlog of " + mib(backlog) + " (repl-backlog-size): it "
+                + (makesRoom ? "would evict keys" : refusesWrites(server));
+        long room = (limit - used) / 2;
+        String advice = (room < LEAST_BACKLOG ? "Raise" : "Lower repl-backlog-size to " + (room >> 10) + "kb, or raise")
+                + " maxmemory to more than " + (((used + backlog) >> 20) + 1) + "mb";
+        boolean keepsItAlready = server.number("repl_backlog_active") == 1;
+        boolean hardlyNoticed = server.mayEvict() && server.number("evicted_keys") > 0 && backlog <= limit / 100;
+        return Optional.of(
+                ignored || makesRoom || keepsItAlready || hardlyNoticed
+                        ? new Finding(Weight.WARNING, seen, advice)
+                        : new Finding(
+                                Weight.FAILS, seen, advice + ". To start all the same, add --ignore-source-memory"));
+    }
+
+    private static String refusesWrites(ServerFacts server) {
+        return server.mayEvict()
+                ? "may refuse writes, since its maxmemory-policy " + server.text("maxmemory_policy")
+                        + " may find too little to evict"
+                : "would refuse writes";
+    }
+
+    /**
+     * How many bytes eviction can free. INFO only counts the keys that expire, and they may be far smaller than the others. So they are
+     * taken to be of average size only if all keys expire, or the server already lives by evicting them.
+     */
+    private static long evictable(ServerFacts server, long used) {
+        if (!server.mayEvict()) {
+            return 0;
+        }
+        long data = used - server.number("used_memory_startup");
+        if (!server.text("maxmemory_policy").startsWith("volatile-")) {
+            return data;
+        }
+        List<Keyspace> databases = Keyspace.of(server.info());
+        long keys = databases.stream().mapToLong(Keyspace::keys).sum();
+        long expiring = databases.stream().mapToLong(Keyspace::expires).sum();
+        return keys == 0 || (expiring < keys && server.number("evicted_keys") == 0) ? 0 : data / keys * expiring;
+    }
+
+    /**
+     * Finds a primary whose history the target's copy does not know. Only a full copy can count which keys it lacks.
+     *
+     * @param known the histories in the target's records
+     * @param found whether an earlier run has counted them, and refused
+     */
+    public static Optional<Finding> loss(List<ServerFacts> servers, List<String> known, boolean found) {
+        if (known.isEmpty() && !found) {
+            return Optional.empty();
+        }
+
+        String advice = "To make the target equal to the source in any case, add --accept-loss";
+        return servers.stream()
+                .filter(server -> known.stream()
+                        .noneMatch(history -> history.equals(server.text("master_replid"))
+                                || history.equals(server.text("master_replid2"))))
+                .findFirst()
+                .map(server -> found
+                        ? new Finding(Weight.FAILS, "An earlier sync found that the source has lost its data", advice)
+                        : new Finding(
+                                Weight.WARNING,
+                                server.address() + " of the source has a new history, so sync makes a full copy. It"
+                                        + " stops if the source has lost most of the keys, which this check cannot tell",
+                                advice));
+    }
+
+    /** A server that is not diskless saves the snapshot before it sends it. If it has replicas, the copy reads from those. */
+    public static Optional<Finding> snapshot(ServerFacts server) {
+        String diskless = server.config().getOrDefault(DISKLESS, "");
+        if (!server.text("rdb_last_bgsave_status").equals("err") || diskless.equals("yes")) {
+            return Optional.empty();
+        }
+        return Optional.of(new Finding(
+                diskless.equals("no") && server.number("connected_slaves") == 0 ? Weight.FAILS : Weight.WARNING,
+                server.address()
+                        + " of the source could not save its last snapshot (rdb_last_bgsave_status:err), and a full copy needs one",
+                "Its log says why. Give its folder (CONFIG GET dir) room and write access and run BGSAVE, or set "
+                        + DISKLESS + " to yes"));
+    }
+
+    /** An amount of memory, as text for the user. */
+    public static String mib(long bytes) {
+        return bytes < 10 << 20
+                ? String.format(Locale.ROOT, "%,d KiB", bytes / 1024)
+                : String.format(Locale.ROOT, "%,d MiB", bytes / (1 << 20));
+    }
+}

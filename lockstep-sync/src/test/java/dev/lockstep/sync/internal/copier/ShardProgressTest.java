@@ -1,0 +1,93 @@
+package dev.lockstep.sync.internal.copier;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.sync.SyncListener;
+import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class ShardProgressTest {
+
+    private final List<String> told = new ArrayList<>();
+    private long nanos;
+
+    private final ShardProgress progress = new ShardProgress("shard", () -> nanos, new CopyEvents(new SyncListener() {
+        @Override
+        public void phase(String shard, SyncProgress.Phase phase) {
+            told.add(shard + " " + phase);
+        }
+
+        @Override
+        public void hindered(String shard, String why) {
+            told.add(shard + " " + why);
+        }
+
+        @Override
+        public void ended(String shard, RuntimeException why) {
+            told.add(shard + " " + why.getMessage());
+            throw new IllegalStateException("a listener that fails");
+        }
+    }));
+
+    @Test
+    void aListenerIsToldWhatChanges() {
+        progress.phase(ShardRecord.Phase.COPY);
+        progress.phase(ShardRecord.Phase.COPY);
+        progress.setback("no connection");
+        progress.setback("no connection");
+        progress.phase(ShardRecord.Phase.CATCH_UP);
+        progress.stream(10, 10, 20, 1);
+        progress.setback("no connection");
+        progress.phase(ShardRecord.Phase.BEHIND);
+        progress.phase(ShardRecord.Phase.LIVE);
+        progress.ended(new OperatorNeededException("it cannot go on"));
+        progress.ended(null);
+        assertThat(told)
+                .containsExactly(
+                        "shard FULL_COPY",
+                        "shard no connection",
+                        "shard CATCH_UP",
+                        "shard no connection",
+                        "shard LIVE",
+                        "shard it cannot go on");
+    }
+
+    @Test
+    void theLagIsHowLongTheOldestWaits() {
+        progress.stream(0, 0, 100, 0);
+        nanos = 2_000_000_000L;
+        progress.stream(50, 50, 200, 1);
+        assertThat(progress.now().lagMillis()).isEqualTo(2_000);
+        progress.stream(100, 100, 200, 1);
+        assertThat(progress.now().lagMillis()).as("of what came later").isZero();
+        nanos = 3_000_000_000L;
+        progress.stream(150, 150, 200, 2);
+        assertThat(progress.now().lagMillis()).isEqualTo(1_000);
+        progress.stream(200, 200, 200, 3);
+        assertThat(progress.now().lagMillis()).isZero();
+    }
+
+    @Test
+    void theLagGrowsWhileTheCopyWaitsForTheTarget() {
+        progress.phase(ShardRecord.Phase.LIVE);
+        progress.stream(0, 0, 100, 0);
+        nanos = 60_000_000_000L;
+        assertThat(progress.now().lagMillis()).isEqualTo(60_000);
+
+        progress.stream(100, 100, 100, 1);
+        nanos += 60_000_000_000L;
+        assertThat(progress.now().lagMillis()).as("while the source is idle").isZero();
+        progress.sourceIsAt(150);
+        assertThat(progress.now().lagMillis()).isZero();
+        nanos += 5_000_000_000L;
+        assertThat(progress.now().lagMillis()).as("since it has written").isEqualTo(5_000);
+
+        progress.marks(10, 20, 1, 300);
+        nanos += 1_000_000_000L;
+        assertThat(progress.now().lagMillis()).as("key by key").isEqualTo(1_300);
+    }
+}

@@ -1,0 +1,34 @@
+package dev.lockstep.sync.internal.preflight;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.source.PsyncOffer;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** Only a lasting refusal leads to a copy key by key, and never for a copy that PSYNC has begun. */
+class CopyWayTest {
+
+    private static CopyWay.Kind way(PsyncOffer.Verdict verdict, boolean renamed, String... snapshots) {
+        List<ShardRecord> records = Stream.of(snapshots)
+                .map(snapshot -> new ShardRecord(1, 1, ShardRecord.Phase.LIVE, "h", 0, 0, 0, 0, snapshot, List.of()))
+                .toList();
+        return CopyWay.of(new PsyncOffer(verdict, "why"), renamed, records).kind();
+    }
+
+    @Test
+    void anErrorThatMayPassKeepsTheWay() {
+        assertThat(way(PsyncOffer.Verdict.UNKNOWN, false)).isEqualTo(CopyWay.Kind.REPLICA);
+        assertThat(way(PsyncOffer.Verdict.UNKNOWN, false, "keywise", "7")).isEqualTo(CopyWay.Kind.REPLICA);
+        assertThat(way(PsyncOffer.Verdict.UNKNOWN, false, "keywise")).isEqualTo(CopyWay.Kind.KEYWISE);
+    }
+
+    @Test
+    void aRefusalWeakensNoCopyThatWasMeantToBeExact() {
+        assertThat(way(PsyncOffer.Verdict.REFUSED, false)).isEqualTo(CopyWay.Kind.KEYWISE);
+        assertThat(way(PsyncOffer.Verdict.REFUSED, false, "7")).isEqualTo(CopyWay.Kind.REPLICA_BEGUN);
+        assertThat(way(PsyncOffer.Verdict.REFUSED, true)).isEqualTo(CopyWay.Kind.WRONG_NAME);
+    }
+}

@@ -1,0 +1,95 @@
+package dev.lockstep.sync.internal.psync;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.CommandText;
+import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.outlet.CopyRecord;
+import dev.lockstep.sync.internal.outlet.CopyRegister;
+import dev.lockstep.sync.internal.outlet.DeploymentIdentity;
+import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.sync.internal.spool.Spool;
+import dev.lockstep.sync.internal.spool.SpoolLimits;
+import dev.lockstep.topology.Deployment;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What an earlier release left in a target and in its spool folder when it was killed is gone on with. */
+class StoredByEarlierReleasesTest {
+
+    private static final Path STORED = Path.of("src/test/resources/stored");
+
+    /** The file has the fields and values of a hash, one on each line. */
+    private static Reply hash(String file) throws IOException {
+        return new Reply.Many(Files.readAllLines(STORED.resolve(file)).stream()
+                .<Reply>map(line -> new Reply.Bulk(line.getBytes(StandardCharsets.US_ASCII)))
+                .toList());
+    }
+
+    @Test
+    void theFirstFormatIsReadWhole(@TempDir Path folder) throws Exception {
+        CopyRecord memory = CopyRecord.of(hash("471e93b/lanes.txt"), OwnKeys.UNNAMED);
+        assertThat(memory.selection()).isEqualTo(Selection.ALL.toString());
+        assertFollowsItsSpool(memory, "471e93b", folder);
+    }
+
+    @Test
+    void theSecondFormatIsReadWhole(@TempDir Path folder) throws Exception {
+        OwnKeys own = OwnKeys.named("shop");
+        CopyRecord memory = CopyRecord.of(hash("df8f11e3/lanes.txt"), own);
+        assertThat(memory.source())
+                .isEqualTo(new DeploymentIdentity(Deployment.Mode.STANDALONE, "", Set.of("127.0.0.1:48243")));
+        Selection selection = Selection.parse(Objects.requireNonNull(memory.selection()));
+        assertThat(selection.databases()).containsExactlyInAnyOrder(0, 1);
+        assertThat(selection.databaseAtTarget(1)).isEqualTo(2);
+        assertThat(selection.nameAtTarget(new byte[] {'n'})).asString().isEqualTo("shop:n");
+        assertThat(selection).as("a copy resumes only with the same text").hasToString(memory.selection());
+        assertFollowsItsSpool(memory, "df8f11e3", folder);
+
+        CopyRegister.Listed copies = CopyRegister.Listed.of(hash("df8f11e3/register.txt"), null);
+        assertThat(copies.hasUnnamed()).isFalse();
+        assertThat(copies.objection(new Selection(
+                        selection.databases(), selection.keys(), selection.map(), OwnKeys.named("other"))))
+                .contains("could write the same keys as the copy 'shop'");
+    }
+
+    private static void assertFollowsItsSpool(CopyRecord memory, String release, Path folder) throws Exception {
+        Path copy = Files.createDirectory(folder.resolve("generation-000001"));
+        try (Stream<Path> files = Files.list(STORED.resolve(release).resolve("generation-000001"))) {
+            for (Path file : files.toList()) {
+                Files.copy(file, copy.resolve(file.getFileName()));
+            }
+        }
+        assertThat(memory.isBegun()).isTrue();
+        ShardRecord record = memory.lanes().get(0);
+        try (Spool spool = Spool.open(folder, SpoolLimits.of(1 << 20))) {
+            assertThat(spool.findings()).isEmpty();
+            Generation generation = Objects.requireNonNull(spool.current());
+            assertThat(generation.id()).isEqualTo(record.snapshot());
+            boolean follows = generation.contains(record.history(), record.offset());
+            assertThat(ResumeDecision.of(record, new ResumeDecision.Arrived(follows, null, false), true))
+                    .isEqualTo(ResumeDecision.FOLLOW);
+            CommandStream stream =
+                    new CommandStream(generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK);
+            StringBuilder commands = new StringBuilder();
+            for (Unit unit = stream.next(0); unit != null; unit = stream.next(0)) {
+                for (int i = 0; i < unit.count(); i++) {
+                    commands.append(CommandText.text(unit.command(i))).append(';');
+                }
+            }
+            assertThat(commands).containsIgnoringCase("INCR n;");
+        }
+    }
+}

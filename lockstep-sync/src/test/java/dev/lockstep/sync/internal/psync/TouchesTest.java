@@ -1,0 +1,66 @@
+package dev.lockstep.sync.internal.psync;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.outlet.TouchedKeys;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class TouchesTest implements TouchedKeys.Listener {
+
+    private final List<String> told = new ArrayList<>();
+
+    @Override
+    public void key(int database, byte[] key) {
+        told.add(database + ":" + new String(key, UTF_8));
+    }
+
+    @Override
+    public void everything() {
+        told.add("everything");
+    }
+
+    private Touches touches() {
+        TouchedKeys touched = new TouchedKeys();
+        touched.add(this);
+        return new Touches(touched, Selection.parse("databases=1,2 exclude=x*"));
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            SET a v                 | 1:a
+            MSET a v x v b v        | 1:a 1:b
+            RENAME a b              | 1:a 1:b
+            RENAME a x              | 1:a
+            MOVE a 2                | 1:a 2:a
+            MOVE a 3                | 1:a
+            COPY a b DB 2 REPLACE   | 1:a 2:b
+            XGROUP CREATE s g 0     | 1:s
+            PUBLISH a v             | ''
+            FLUSHDB                 | everything
+            SWAPDB 1 2              | everything
+            CLUSTER FLUSHSLOT 5     | everything
+            MSETEX many a v         | everything
+            """)
+    void tellsTheSelectedKeysOfACommand(String command, String expected) {
+        touches()
+                .tell(new Unit(
+                        0, 9, new CommandWords[] {CommandWords.of(command.split(" ", -1))}, new int[] {1}, 1, false));
+
+        assertThat(String.join(" ", told)).isEqualTo(expected);
+    }
+
+    @Test
+    void tellsTheSelectedKeysThatTheSourceHasNamed() {
+        touches().tell(2, List.of("x".getBytes(UTF_8), "a".getBytes(UTF_8)));
+
+        assertThat(told).containsExactly("2:a");
+    }
+}
