@@ -173,12 +173,12 @@ public final class CrossSlots {
         Map<Integer, byte[]> names = new HashMap<>();
         CommandWords words = computation.words();
         List<CompletableFuture<Reply>> values = new ArrayList<>();
-        for (int place : computation.strangers()) {
+        for (int place : computation.keysInOtherSlots()) {
             present(parts, words.slot(place));
             values.add(at(words.slot(place)).send(dump(words.bytes(place))));
         }
         for (int i = 0; i < values.size(); i++) {
-            int place = computation.strangers().get(i);
+            int place = computation.keysInOtherSlots().get(i);
             byte[] name = ascii(primaries.own().checkpoints(computation.slot()) + ":copy:" + place);
             byte[] value = at(words.slot(place))
                     .await(values.get(i), dump(words.bytes(place)))

@@ -101,7 +101,7 @@ public final class Planner {
 
         // Of the command that is being visited.
         private int database;
-        private boolean mayFindIt;
+        private boolean mayExistAlready;
 
         Steps(Unit unit, Others others) {
             this.unit = unit;
@@ -122,7 +122,7 @@ public final class Planner {
                     throw stop(left.refusal(), "");
                 }
                 if (left.words() != null) {
-                    mayFindIt = left.mayFindIt();
+                    mayExistAlready = left.mayExistAlready();
                     Effect effect = left.readAgain()
                             ? new Effect.Unknown(left.words(), "only one of the command's keys is copied")
                             : fit.of(left.words(), database, sentAt);
@@ -155,7 +155,9 @@ public final class Planner {
 
         @Override
         public void visit(Effect.OneSlot one) {
-            add(one.command(), mayFindIt ? ExpectedReply.ANY : one.command().reply());
+            add(
+                    one.command(),
+                    mayExistAlready ? ExpectedReply.ANY : one.command().reply());
         }
 
         @Override
@@ -233,7 +235,7 @@ public final class Planner {
         }
 
         @Override
-        public void visit(Effect.SlotNews news) {
+        public void visit(Effect.SlotEvent news) {
             throw new SlotsMovedException("the source moves whole slots at once (offset " + unit.to() + ")");
         }
 

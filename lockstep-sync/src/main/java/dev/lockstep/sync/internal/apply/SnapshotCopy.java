@@ -268,7 +268,7 @@ public final class SnapshotCopy {
 
     private void carryFunctions() throws IOException, InterruptedException, RetryLaterException {
         RestoreStamp stamp = RestoreStamp.of(splitter.value().type(), target);
-        if (!stamp.crosses()) {
+        if (!stamp.isAccepted()) {
             throw DumpPayload.librariesRefused(stamp);
         }
         for (TargetNode primary : route.all()) {

@@ -139,13 +139,13 @@ public final class SnapshotWriter {
 
     private void restore(RdbString key, CutValue value, RestoreStamp stamp, long expireAt)
             throws IOException, InterruptedException, RetryLaterException {
-        boolean atHand = value.atHand();
-        if (!atHand) {
+        boolean isInMemory = value.isInMemory();
+        if (!isInMemory) {
             flush(); // so that the parts of this command come together
         }
         SnapshotBatch batch = gathered(value.from());
         ByteBuf out = head(batch.command(value.from()), key, expireAt, value.payloadLength());
-        if (atHand) {
+        if (isInMemory) {
             value.writePayload(out, stamp);
         } else {
             primary.send(batch.part(), 0, none -> {});
@@ -153,7 +153,7 @@ public final class SnapshotWriter {
             out = batch.rest(BATCH_BYTES);
         }
         tail(out, expireAt);
-        if (!atHand) {
+        if (!isInMemory) {
             flush(); // other commands may use this connection as soon as the next key has been read
         }
     }

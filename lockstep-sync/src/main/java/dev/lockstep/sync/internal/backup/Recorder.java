@@ -351,7 +351,7 @@ public final class Recorder {
             case TRIMSLOTS, CLUSTER_SYNCSLOTS, CLUSTER_FLUSHSLOT ->
                 throw new SlotsMovedException("the source moves whole slots at once, which needs a new snapshot");
             default ->
-                PlainForm.countsFromThen(command, words)
+                PlainForm.hasRelativeExpiry(command, words)
                         ? PlainForm.of(
                                 command,
                                 words,

@@ -39,7 +39,7 @@ public sealed interface Effect {
 
         void visit(End effect);
 
-        void visit(SlotNews effect);
+        void visit(SlotEvent effect);
 
         void visit(Nothing effect);
 
@@ -191,9 +191,10 @@ public sealed interface Effect {
      *
      * @param slot of the destination
      * @param destination the index of the destination among the words
-     * @param strangers the indexes of the keys in other slots
+     * @param keysInOtherSlots the indexes of the keys in other slots
      */
-    record Computation(CommandWords words, int slot, int destination, List<Integer> strangers) implements Across {
+    record Computation(CommandWords words, int slot, int destination, List<Integer> keysInOtherSlots)
+            implements Across {
         @Override
         public void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException {
             visitor.visit(this);
@@ -202,11 +203,11 @@ public sealed interface Effect {
         @Override
         public Keyed keyed() {
             Set<Integer> slots = new HashSet<>(Set.of(slot));
-            strangers.forEach(place -> slots.add(words.slot(place)));
+            keysInOtherSlots.forEach(place -> slots.add(words.slot(place)));
             return new Keyed(words, slots);
         }
 
-        /** The command with the temporary names in place of the {@link #strangers}. */
+        /** The command with the temporary names in place of the {@link #keysInOtherSlots}. */
         public CommandWords with(Map<Integer, byte[]> names) {
             CommandWords changed = words;
             for (Map.Entry<Integer, byte[]> name : names.entrySet()) {
@@ -307,7 +308,7 @@ public sealed interface Effect {
     }
 
     /** The source reports that slots change their owner. This never removes keys, even where the source removes them. */
-    record SlotNews(CommandWords words) implements Effect {
+    record SlotEvent(CommandWords words) implements Effect {
         @Override
         public void accept(Visitor visitor) {
             visitor.visit(this);

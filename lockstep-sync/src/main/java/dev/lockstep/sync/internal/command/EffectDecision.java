@@ -60,7 +60,7 @@ public final class EffectDecision {
             case FLUSHDB -> new Effect.Flush(words, false);
             case SFLUSH -> new Effect.FlushSlots(slotRanges(words));
             case CLUSTER_FLUSHSLOT -> new Effect.FlushSlots(List.of(slots(words.number(2), words.number(2))));
-            case TRIMSLOTS, CLUSTER_SYNCSLOTS -> new Effect.SlotNews(words);
+            case TRIMSLOTS, CLUSTER_SYNCSLOTS -> new Effect.SlotEvent(words);
             case SWAPDB -> swap(words, target);
             case FUNCTION_LOAD, FUNCTION_RESTORE, FUNCTION_FLUSH ->
                 new Effect.Functions(PlainForm.of(command, words, database, now), false);
@@ -210,13 +210,13 @@ public final class EffectDecision {
     private static Effect computation(ReplicatedCommand command, CommandWords plain, int[] keys, TargetShape target) {
         int destination = command.keys().destination(keys);
         int slot = target.slot(plain, destination);
-        List<Integer> strangers = new ArrayList<>();
+        List<Integer> keysInOtherSlots = new ArrayList<>();
         for (int key : keys) {
             if (target.slot(plain, key) != slot) {
-                strangers.add(key);
+                keysInOtherSlots.add(key);
             }
         }
-        return new Effect.Computation(plain, slot, destination, List.copyOf(strangers));
+        return new Effect.Computation(plain, slot, destination, List.copyOf(keysInOtherSlots));
     }
 
     /** The same command once for each slot, with that slot's keys in their order. */

@@ -67,7 +67,7 @@ public final class PlainForm {
     }
 
     /** Whether a command sets a relative expiry time. */
-    public static boolean countsFromThen(ReplicatedCommand command, CommandWords words) {
+    public static boolean hasRelativeExpiry(ReplicatedCommand command, CommandWords words) {
         return switch (command) {
             case SETEX, PSETEX, EXPIRE, PEXPIRE, HEXPIRE, HPEXPIRE -> true;
             case SET, GETEX, HGETEX, HSETEX, MSETEX -> {

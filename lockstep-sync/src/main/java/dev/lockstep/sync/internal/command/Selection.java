@@ -90,15 +90,15 @@ public record Selection(
 
     private boolean matches(int database, byte[] key) {
         if (map.isNone()) {
-            return hasDatabase(database) && means(key);
+            return hasDatabase(database) && matchesPatterns(key);
         }
         byte[] name = map.sourceName(key);
         return name != null && hasDatabase(database) && takesName(name) && !OwnKeys.has(ByteBuffer.wrap(key));
     }
 
     /** A named copy that shares a database skips the source's own keys of other copies, since another copy into the target may use the same names. */
-    private boolean means(byte[] key) {
-        return (own.isNamed() && !keys.isAll()) ? keys.takes(key) : keys.means(key);
+    private boolean matchesPatterns(byte[] key) {
+        return (own.isNamed() && !keys.isAll()) ? keys.takes(key) : keys.matchesRealName(key);
     }
 
     /** Whether a key is selected, and is none of the copy's own. */
@@ -123,7 +123,7 @@ public record Selection(
     public boolean takesAtSource(DatabaseKey key) {
         return hasSourceDatabase(key.database())
                 && (spared == null || !spared.test(key))
-                && (map.isNone() ? means(key.bytes()) && !key.isOwn() : takesName(key.bytes()));
+                && (map.isNone() ? matchesPatterns(key.bytes()) && !key.isOwn() : takesName(key.bytes()));
     }
 
     private boolean takesName(byte[] atSource) {
@@ -209,7 +209,7 @@ public record Selection(
         }
         for (Glob one : keys.include().isEmpty() ? EVERY : keys.include()) {
             for (Glob two : other.keys.include().isEmpty() ? EVERY : other.keys.include()) {
-                if (one.mayMeet(two) && !isLeftOut(one, other) && !isLeftOut(two, this)) {
+                if (one.mayOverlap(two) && !isLeftOut(one, other) && !isLeftOut(two, this)) {
                     return true;
                 }
             }

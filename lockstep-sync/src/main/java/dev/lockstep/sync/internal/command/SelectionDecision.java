@@ -17,18 +17,18 @@ public final class SelectionDecision {
      * What is left of a command.
      *
      * @param words null if nothing is left
-     * @param mayFindIt whether the added element may exist already, as it may for the original command
+     * @param mayExistAlready whether the added element may exist already, as it may for the original command
      * @param refusal why the command cannot be applied; null if it can
      * @param readAgain whether the command must not be sent, and its selected keys are read at the source instead
      */
     public record Left(
             @Nullable CommandWords words,
-            boolean mayFindIt,
+            boolean mayExistAlready,
             @Nullable String refusal,
             boolean readAgain) {
 
-        private Left(@Nullable CommandWords words, boolean mayFindIt, @Nullable String refusal) {
-            this(words, mayFindIt, refusal, false);
+        private Left(@Nullable CommandWords words, boolean mayExistAlready, @Nullable String refusal) {
+            this(words, mayExistAlready, refusal, false);
         }
 
         private static Left of(CommandWords words) {

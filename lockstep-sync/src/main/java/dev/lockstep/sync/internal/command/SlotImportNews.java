@@ -31,7 +31,7 @@ public record SlotImportNews(Kind kind, String name, List<SlotRange> slots) {
 
     private static final Set<String> FAILURES = Set.of("failed", "canceled");
 
-    /** Whether a command is such news. */
+    /** Whether a command is such an event. */
     public static boolean isOne(CommandWords words) {
         return words.is(0, "TRIMSLOTS") || (words.is(0, "CLUSTER") && words.count() > 1 && words.is(1, "SYNCSLOTS"));
     }

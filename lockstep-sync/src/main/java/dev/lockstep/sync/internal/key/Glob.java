@@ -49,7 +49,7 @@ public final class Glob {
     }
 
     /** Whether some text may match both patterns. May return true although none does. */
-    public boolean mayMeet(Glob other) {
+    public boolean mayOverlap(Glob other) {
         byte[] one = beginning();
         byte[] two = other.beginning();
         int difference = Arrays.mismatch(one, two);

@@ -19,9 +19,9 @@ public record KeyFilter(List<Glob> include, List<Glob> exclude) {
     }
 
     /** Whether the patterns select a key. One that a load is still building counts by its real name. */
-    public boolean means(byte[] key) {
+    public boolean matchesRealName(byte[] key) {
         byte[] real = Staging.realName(key);
-        return real == key ? matches(key) : means(real);
+        return real == key ? matches(key) : matchesRealName(real);
     }
 
     private boolean matches(byte[] key) {
@@ -31,7 +31,7 @@ public record KeyFilter(List<Glob> include, List<Glob> exclude) {
 
     /** Whether the patterns select a key, and it is none of the copy's own. */
     public boolean takes(byte[] key) {
-        return !OwnKeys.has(ByteBuffer.wrap(key)) && means(key);
+        return !OwnKeys.has(ByteBuffer.wrap(key)) && matchesRealName(key);
     }
 
     /** The pattern for {@code SCAN MATCH}; null unless there is exactly one include pattern. */

@@ -159,7 +159,7 @@ final class NodeFeeds implements AutoCloseable {
             heard = true;
             flushes.written(key);
             if ((database == Marks.ANY_DATABASE || selection.hasDatabase(database))
-                    && selection.keys().means(key)) {
+                    && selection.keys().matchesRealName(key)) {
                 marks.add(DatabaseKey.of(database, key));
             }
         }

@@ -91,21 +91,21 @@ public final class TargetLoad {
             }
         }
         KeyOwners owners = new KeyOwners(context);
-        boolean mayMeet = servers.size() > 1 && !(haveSlots && (shared.isEmpty() || choices.areOneSource()));
-        if (mayMeet) {
+        boolean mayOverlap = servers.size() > 1 && !(haveSlots && (shared.isEmpty() || choices.areOneSource()));
+        if (mayOverlap) {
             owners.read(servers, names, pulse);
         }
         for (SoundData server : servers) {
             BitSet slots = server.server().slots();
             Selection selection = context.selection();
-            if (mayMeet && hasCommands) {
+            if (mayOverlap && hasCommands) {
                 selection = selection.sparing(owners.othersThan(server));
             } else if (slots != null && slots.cardinality() < KeySlot.COUNT) {
                 selection = selection.sparing(key -> !slots.get(KeySlot.of(key.name())));
             }
             selections.put(server, selection);
         }
-        return mayMeet ? new BitSet() : shared;
+        return mayOverlap ? new BitSet() : shared;
     }
 
     private void rehearse(TargetNodes primaries, Pulse pulse) throws RetryLaterException, InterruptedException {

@@ -144,7 +144,7 @@ public final class KeysInDoubt {
     void suspectTimes(Unit unit) {
         for (int i = 0; i < unit.count(); i++) {
             ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
-            if (command != null && PlainForm.countsFromThen(command, unit.command(i))) {
+            if (command != null && PlainForm.hasRelativeExpiry(command, unit.command(i))) {
                 suspect(unit.database(i), unit.command(i));
             }
         }

@@ -81,7 +81,7 @@ public final class Conversion {
     }
 
     private static void requireAccepted(RestoreStamp stamp) {
-        if (!stamp.crosses()) {
+        if (!stamp.isAccepted()) {
             throw new OperatorNeededException(
                     stamp.refusal() + " Leave the key out with --exclude, or choose another target.");
         }

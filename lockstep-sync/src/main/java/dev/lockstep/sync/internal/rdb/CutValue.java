@@ -82,13 +82,13 @@ public final class CutValue {
 
     /** Whether the target takes its bytes as they are. If not, it needs a {@link #conversion}. */
     public boolean fits(RestoreStamp stamp) {
-        return stamp.crosses() && stamp.as() == type && marks.isEmpty();
+        return stamp.isAccepted() && stamp.as() == type && marks.isEmpty();
     }
 
     /** Whether a {@link #conversion} may be refused. This test costs far less than the conversion. */
     public boolean mayBeRefused(RestoreStamp stamp) {
         return !fits(stamp)
-                && (!stamp.crosses()
+                && (!stamp.isAccepted()
                         || !marks.isEmpty()
                         || !type.mayLoseAs(stamp.as()).isEmpty());
     }
@@ -108,7 +108,7 @@ public final class CutValue {
     }
 
     /** Whether its bytes can be written at once; if not, they are read from the snapshot once more. */
-    public boolean atHand() {
+    public boolean isInMemory() {
         return inWindow;
     }
 
@@ -117,7 +117,7 @@ public final class CutValue {
         return RestorePayload.length(length());
     }
 
-    /** Appends its payload. It must {@link #fits fit}, and be {@link #atHand}. */
+    /** Appends its payload. It must {@link #fits fit}, and be {@link #isInMemory}. */
     public void writePayload(ByteBuf out, RestoreStamp stamp) {
         if (!inWindow || !fits(stamp)) {
             throw new IllegalStateException("A value of " + length() + " bytes is not at hand as " + stamp.as());

@@ -46,7 +46,7 @@ public final class DumpPayload {
         }
         if (Byte.toUnsignedInt(payload[0]) == FUNCTION) {
             RestoreStamp stamp = RestoreStamp.of(RdbType.FUNCTION, target);
-            if (!stamp.crosses()) {
+            if (!stamp.isAccepted()) {
                 throw librariesRefused(stamp);
             }
             return stamped(payload, stamp.version());

@@ -19,7 +19,7 @@ public record Gap(Set<Loss> losses, boolean types, boolean metadata, boolean lib
         for (RdbType type : RdbType.values()) {
             if (source.mayHave(type.since()) && type != RdbType.FUNCTION) {
                 RestoreStamp stamp = RestoreStamp.of(type, target);
-                types |= !stamp.crosses();
+                types |= !stamp.isAccepted();
                 losses.addAll(type.mayLoseAs(stamp.as()));
             }
         }

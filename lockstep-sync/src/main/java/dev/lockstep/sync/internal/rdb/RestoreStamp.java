@@ -42,7 +42,7 @@ public record RestoreStamp(
         for (RdbType type : RdbType.values()) {
             if (source.mayHave(type.since()) && !type.isStream()) {
                 RestoreStamp stamp = of(type, target);
-                if (!stamp.crosses()) {
+                if (!stamp.isAccepted()) {
                     refusals.add(stamp);
                 }
                 type.mayLoseAs(stamp.as())
@@ -53,7 +53,7 @@ public record RestoreStamp(
         return refusals;
     }
 
-    public boolean crosses() {
+    public boolean isAccepted() {
         return refusal == null;
     }
 }

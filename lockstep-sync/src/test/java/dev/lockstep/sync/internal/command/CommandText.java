@@ -42,7 +42,7 @@ public final class CommandText {
             return "make " + at(computation.words(), computation.destination()) + " of copies of "
                     + at(
                             computation.words(),
-                            computation.strangers().stream()
+                            computation.keysInOtherSlots().stream()
                                     .mapToInt(place -> place)
                                     .toArray());
         } else if (effect instanceof Effect.ToDatabase move) {

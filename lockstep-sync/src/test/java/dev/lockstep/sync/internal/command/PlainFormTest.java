@@ -29,7 +29,7 @@ class PlainFormTest {
     })
     void aTimeMayCountFromWhenItWasSent(String line, boolean counts) {
         CommandWords words = CommandWords.of(line.split(" "));
-        assertThat(PlainForm.countsFromThen(Objects.requireNonNull(ReplicatedCommand.of(words)), words))
+        assertThat(PlainForm.hasRelativeExpiry(Objects.requireNonNull(ReplicatedCommand.of(words)), words))
                 .isEqualTo(counts);
     }
 }

@@ -138,7 +138,7 @@ final class Replay implements AutoCloseable {
 
     private void compute(Effect.Computation computation) {
         Map<Integer, byte[]> names = new HashMap<>();
-        for (int place : computation.strangers()) {
+        for (int place : computation.keysInOtherSlots()) {
             String name = "copy" + place + "{" + computation.words().text(computation.destination()) + "}";
             names.put(place, name.getBytes(StandardCharsets.UTF_8));
             copy(

@@ -23,7 +23,7 @@ class SelectionDecisionTest {
             return "stops";
         }
         CommandWords words = left.words();
-        return words == null ? "nothing" : CommandText.text(words) + (left.mayFindIt() ? " (may be there)" : "");
+        return words == null ? "nothing" : CommandText.text(words) + (left.mayExistAlready() ? " (may be there)" : "");
     }
 
     @ParameterizedTest

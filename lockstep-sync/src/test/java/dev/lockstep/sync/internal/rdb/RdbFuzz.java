@@ -115,7 +115,7 @@ final class RdbFuzz {
         assertThat(splitter.key().slot()).isBetween(0, KeySlot.COUNT - 1);
         splitter.value().plain(1 << 20);
         RestoreStamp stamp = RestoreStamp.of(splitter.value().type(), new RdbFormat(10));
-        if (splitter.value().fits(stamp) && splitter.value().atHand()) {
+        if (splitter.value().fits(stamp) && splitter.value().isInMemory()) {
             ByteBuf out = Unpooled.buffer();
             splitter.value().writePayload(out, stamp);
             assertThat((long) out.readableBytes()).isEqualTo(splitter.value().payloadLength());

@@ -140,7 +140,7 @@ class RdbSplitterIT {
                 continue;
             }
             keys++;
-            large += splitter.value().atHand() ? 0 : 1;
+            large += splitter.value().isInMemory() ? 0 : 1;
             assertThat(splitter.frequency()).isBetween(0, 255);
             if (splitter.value().type().mayLoseAs(stamp.as()).contains(Loss.FIELD_EXPIRY)) {
                 restored.left.add(splitter.db() + "/" + splitter.key().text());
@@ -182,7 +182,7 @@ class RdbSplitterIT {
             return value.conversion(format, Set.of()).bytes();
         }
         ByteBuf out = Unpooled.directBuffer();
-        if (value.atHand()) {
+        if (value.isInMemory()) {
             value.writePayload(out, stamp);
         } else {
             RestorePayload payload = value.payload(stamp);

@@ -100,13 +100,13 @@ class RdbSplitterTest {
         byte[] expected = payload(type, value, 10);
         assertThat(splitter.value().payloadLength()).isEqualTo(expected.length);
         if (value.length > window) {
-            assertThat(splitter.value().atHand()).isFalse();
+            assertThat(splitter.value().isInMemory()).isFalse();
             assertThatThrownBy(() -> splitter.value().writePayload(Unpooled.buffer(), stamp))
                     .isInstanceOf(IllegalStateException.class);
         } else if (value.length < window / 4) {
-            assertThat(splitter.value().atHand()).isTrue();
+            assertThat(splitter.value().isInMemory()).isTrue();
         }
-        if (splitter.value().atHand()) {
+        if (splitter.value().isInMemory()) {
             ByteBuf small = Unpooled.buffer();
             splitter.value().writePayload(small, stamp);
             assertThat(taken(small)).isEqualTo(expected);
@@ -194,7 +194,7 @@ class RdbSplitterTest {
             assertThat(value.conversion(old, Set.of()).bytes()).isEqualTo(payload(RdbType.STREAM_2, older.bytes(), 10));
         }
         splitter.next();
-        assertThat(value.atHand()).isFalse();
+        assertThat(value.isInMemory()).isFalse();
         assertThat(value.conversion(old, Set.of()).bytes())
                 .isEqualTo(payload(
                         RdbType.SET, new RdbBytes().length(1).string(member).bytes(), 1));
@@ -382,7 +382,7 @@ class RdbSplitterTest {
         RestoreStamp stamp = new RestoreStamp(RdbType.STRING, 10, null);
         assertThat(splitter.value().length()).isEqualTo(size + 9);
         assertThat(splitter.position()).isEqualTo(head.length + size);
-        assertThat(splitter.value().atHand()).isFalse();
+        assertThat(splitter.value().isInMemory()).isFalse();
         assertThat(splitter.value().plain(Integer.MAX_VALUE)).isNull();
         RestorePayload payload = splitter.value().payload(stamp);
         assertThat(payload.length()).isEqualTo(size + 20);

@@ -15,7 +15,7 @@ class RestoreStampTest {
     private static List<Integer> refused(int target) {
         List<Integer> codes = new ArrayList<>();
         for (RdbType type : RdbType.values()) {
-            if (!RestoreStamp.of(type, new RdbFormat(target)).crosses()) {
+            if (!RestoreStamp.of(type, new RdbFormat(target)).isAccepted()) {
                 codes.add(type.code);
             }
         }
