@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.command.CommandStream;
-import dev.lockstep.sync.internal.command.SlotImportNews;
+import dev.lockstep.sync.internal.command.SlotImportEvent;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -65,10 +65,10 @@ final class ImportEnd {
 
     private static SlotImports.@Nullable Outcome outcome(String name, Unit unit) {
         for (int i = 0; i < unit.count(); i++) {
-            if (SlotImportNews.isOne(unit.command(i))) {
-                SlotImportNews news = SlotImportNews.of(unit.command(i));
+            if (SlotImportEvent.isOne(unit.command(i))) {
+                SlotImportEvent news = SlotImportEvent.of(unit.command(i));
                 if (news.ends(name)) {
-                    return new SlotImports.Outcome(news.kind() == SlotImportNews.Kind.SUCCEEDED, unit.to());
+                    return new SlotImports.Outcome(news.kind() == SlotImportEvent.Kind.SUCCEEDED, unit.to());
                 }
             }
         }

@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
-import dev.lockstep.sync.internal.command.SlotImportNews;
+import dev.lockstep.sync.internal.command.SlotImportEvent;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
@@ -66,7 +66,7 @@ public final class SlotImports {
     /** Whether the caller must have applied all earlier units before it passes this one to {@link #follow}. */
     public static boolean hasNews(Unit unit) {
         for (int i = 0; i < unit.count(); i++) {
-            if (SlotImportNews.isOne(unit.command(i))) {
+            if (SlotImportEvent.isOne(unit.command(i))) {
                 return true;
             }
         }
@@ -82,8 +82,8 @@ public final class SlotImports {
         Unit followed = unit;
         for (int i = 0; i < unit.count(); i++) {
             CommandWords words = unit.command(i);
-            if (SlotImportNews.isOne(words)) {
-                followed = followed.with(i, heard(SlotImportNews.of(words), unit));
+            if (SlotImportEvent.isOne(words)) {
+                followed = followed.with(i, heard(SlotImportEvent.of(words), unit));
             } else if (isSkipped(words)) {
                 followed = followed.with(i, NOTHING);
             }
@@ -96,7 +96,7 @@ public final class SlotImports {
         return frontier < heldTo ? Math.min(frontier, heldFrom) : frontier;
     }
 
-    private CommandWords heard(SlotImportNews news, Unit unit)
+    private CommandWords heard(SlotImportEvent news, Unit unit)
             throws RetryLaterException, InterruptedException, IOException {
         boolean isFollowed = switch (news.kind()) {
             case BEGUN, LEAVING -> true;
@@ -111,10 +111,12 @@ public final class SlotImports {
             throw new SlotsMovedException("the source moves whole slots at once, and the stream lacks the beginning of"
                     + " that move (offset " + unit.to() + ")");
         }
-        return news.kind() == SlotImportNews.Kind.BEGUN && !open.containsKey(news.name()) ? begin(news, unit) : NOTHING;
+        return news.kind() == SlotImportEvent.Kind.BEGUN && !open.containsKey(news.name())
+                ? begin(news, unit)
+                : NOTHING;
     }
 
-    private CommandWords begin(SlotImportNews news, Unit unit)
+    private CommandWords begin(SlotImportEvent news, Unit unit)
             throws RetryLaterException, InterruptedException, IOException {
         if (!lane.isGraceful()) {
             // What follows is applied late, and a new session begins with grace.

@@ -11,7 +11,7 @@ import java.util.Set;
  * @param name of the move, if it begins or ends
  * @param slots those that move, if it begins
  */
-public record SlotImportNews(Kind kind, String name, List<SlotRange> slots) {
+public record SlotImportEvent(Kind kind, String name, List<SlotRange> slots) {
     /* Valkey: CLUSTER SYNCSLOTS ESTABLISH SOURCE id NAME name SLOTSRANGE first last …
      *         CLUSTER SYNCSLOTS FINISH STATE SUCCESS|FAILED NAME name MESSAGE text
      * Redis:  CLUSTER SYNCSLOTS CONF ASM-TASK name:source:destination:import|migrate:state:first-last … */
@@ -37,13 +37,13 @@ public record SlotImportNews(Kind kind, String name, List<SlotRange> slots) {
     }
 
     /** Reads a command that {@link #isOne is one}. A form that is not known is {@link Kind#OTHER}. */
-    public static SlotImportNews of(CommandWords words) {
+    public static SlotImportEvent of(CommandWords words) {
         try {
             if (words.is(0, "TRIMSLOTS")) {
                 return of(Kind.LEAVING, "");
             }
             if (words.is(2, "ESTABLISH")) {
-                return new SlotImportNews(Kind.BEGUN, words.text(after(words, "NAME")), ranges(words));
+                return new SlotImportEvent(Kind.BEGUN, words.text(after(words, "NAME")), ranges(words));
             }
             if (words.is(2, "FINISH")) {
                 Kind kind = words.is(after(words, "STATE"), "SUCCESS") ? Kind.SUCCEEDED : Kind.FAILED;
@@ -55,8 +55,8 @@ public record SlotImportNews(Kind kind, String name, List<SlotRange> slots) {
         }
     }
 
-    private static SlotImportNews of(Kind kind, String name) {
-        return new SlotImportNews(kind, name, List.of());
+    private static SlotImportEvent of(Kind kind, String name) {
+        return new SlotImportEvent(kind, name, List.of());
     }
 
     private static int after(CommandWords words, String option) {
@@ -77,7 +77,7 @@ public record SlotImportNews(Kind kind, String name, List<SlotRange> slots) {
         return List.copyOf(ranges);
     }
 
-    private static SlotImportNews ofTask(String task) {
+    private static SlotImportEvent ofTask(String task) {
         String[] parts = task.split(":", -1);
         if (!parts[3].equals("import")) {
             return of(parts[3].equals("migrate") ? Kind.LEAVING : Kind.OTHER, "");
@@ -90,7 +90,7 @@ public record SlotImportNews(Kind kind, String name, List<SlotRange> slots) {
             String[] ends = range.split("-", -1);
             ranges.add(new SlotRange(Integer.parseInt(ends[0]), Integer.parseInt(ends[ends.length - 1])));
         }
-        return new SlotImportNews(Kind.BEGUN, parts[0], List.copyOf(ranges));
+        return new SlotImportEvent(Kind.BEGUN, parts[0], List.copyOf(ranges));
     }
 
     /** Whether it ends the move with that name. */
