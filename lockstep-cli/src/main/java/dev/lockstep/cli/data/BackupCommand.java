@@ -166,7 +166,7 @@ public final class BackupCommand implements Callable<Integer> {
             return ExitCode.OK.code();
         }
         Backup backup = common.checked(() -> plan(output));
-        return StopSignal.stops(
+        return StopSignal.run(
                 once || moment != null ? ExitCode.INTERRUPTED : ExitCode.OK,
                 () -> {
                     run(backup, output);
@@ -231,7 +231,7 @@ public final class BackupCommand implements Callable<Integer> {
             try {
                 backup.moment(moment);
             } catch (IllegalArgumentException e) {
-                throw common.misuse(e);
+                throw common.misuse(String.valueOf(e.getMessage()));
             }
             output.event(Level.INFO, "The backup has the exact moment '" + moment + "'");
         } else if (once) {

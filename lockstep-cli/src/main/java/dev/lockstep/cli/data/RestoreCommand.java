@@ -167,7 +167,7 @@ public final class RestoreCommand implements Callable<Integer> {
             return list(output);
         }
         LoadProgress progress = new LoadProgress(output, Duration.ofSeconds(1));
-        return StopSignal.stops(ExitCode.INTERRUPTED, () -> {
+        return StopSignal.run(ExitCode.INTERRUPTED, () -> {
             RestoreFacts facts;
             if (to != null && into == null) {
                 facts = load(to, progress);

@@ -248,10 +248,10 @@ public final class SyncCommand implements Callable<Integer> {
         Optional<Access> access = common.checked(serviceOptions::access);
         Verify verify = common.checked(() -> comparison().rate(serviceOptions.verifyRate()));
         if (dryRun) {
-            return StopSignal.stops(ExitCode.INTERRUPTED, () -> preflight(settings, output));
+            return StopSignal.run(ExitCode.INTERRUPTED, () -> preflight(settings, output));
         }
         SyncLog log = new SyncLog(output, serviceOptions.logs());
-        return StopSignal.stops(
+        return StopSignal.run(
                 untilCaughtUp || cutOver ? ExitCode.INTERRUPTED : ExitCode.OK,
                 () -> run(settings, access, verify, log, output),
                 () -> log.stopped(spool == null ? Path.of("lockstep-spool") : spool));
@@ -265,7 +265,7 @@ public final class SyncCommand implements Callable<Integer> {
                 .salvage(salvage)
                 .allowEviction(allowEviction));
         LoadProgress progress = new LoadProgress(output, serviceOptions.interval());
-        return StopSignal.stops(ExitCode.INTERRUPTED, () -> {
+        return StopSignal.run(ExitCode.INTERRUPTED, () -> {
             LoadFacts facts = LoadFacts.run(load.listener(progress), pair.to(), dryRun);
             output.result(facts, facts::print);
             return facts.exitCode();
@@ -325,13 +325,14 @@ public final class SyncCommand implements Callable<Integer> {
         // Check at least once a second, so that a failure ends the command even if --interval is long.
         Duration step = Collections.min(List.of(serviceOptions.interval(), SECOND));
         try (Screen screen = Screen.on(output, !output.isJson() && !serviceOptions.logs() && Output.isTerminal(1))) {
+            Consumer<SyncFacts> show = facts -> output.result(facts, text -> printProgress(facts, log, text, screen));
             AtomicReference<Duration> nextShown = new AtomicReference<>(Duration.ZERO);
             Consumer<SyncProgress> onProgress = now -> {
                 SyncFacts facts = speed.facts(now);
                 log.problems(now);
                 if (now.elapsed().compareTo(nextShown.get()) >= 0) {
                     nextShown.set(now.elapsed().plus(serviceOptions.interval()));
-                    show(facts, log, output, screen);
+                    show.accept(facts);
                 }
             };
             if (untilCaughtUp || cutOver) {
@@ -339,7 +340,7 @@ public final class SyncCommand implements Callable<Integer> {
                     onProgress.accept(sync.progress());
                     log.throwIfSourceIsEmpty();
                 } while (!sync.awaitInStep(step));
-                show(speed.facts(sync.progress()), log, output, screen);
+                show.accept(speed.facts(sync.progress()));
             } else {
                 sync.await(step, onProgress);
             }
@@ -367,10 +368,8 @@ public final class SyncCommand implements Callable<Integer> {
                 : facts.verification().verdict().equals("DIFFERENT") ? ExitCode.FINDINGS : ExitCode.FAILURE;
     }
 
-    private void show(SyncFacts facts, SyncLog log, Output output, Screen screen) {
-        if (output.isJson()) {
-            output.json(facts);
-        } else if (serviceOptions.logs()) {
+    private void printProgress(SyncFacts facts, SyncLog log, Output output, Screen screen) {
+        if (serviceOptions.logs()) {
             log.info("After " + SyncText.line(facts));
         } else if (Output.isTerminal(1)) {
             screen.show(SyncText.lines(facts));

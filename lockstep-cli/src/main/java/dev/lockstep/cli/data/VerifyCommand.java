@@ -149,12 +149,12 @@ public final class VerifyCommand implements Callable<Integer> {
         Path files = folder;
         if (files == null) {
             Verify verify = common.checked(this::plan);
-            return StopSignal.stops(ExitCode.INTERRUPTED, () -> run(verify, output));
+            return StopSignal.run(ExitCode.INTERRUPTED, () -> run(verify, output));
         }
         if (files.toString().matches("(?is)(redis|valkey)[a-z-]*:/.*")) { // not quoted, because it may have a password
             throw common.misuse("Expected a folder. Give URIs with --from and --to");
         }
-        return StopSignal.stops(ExitCode.INTERRUPTED, () -> check(files, output));
+        return StopSignal.run(ExitCode.INTERRUPTED, () -> check(files, output));
     }
 
     private ExitCode check(Path files, Output output) throws InterruptedException {

@@ -103,37 +103,30 @@ public final class DrillCommand implements Callable<Integer> {
             order = 22)
     private Path out = Path.of("lockstep-drills");
 
-    @Option(names = "--json", description = "Print one JSON object instead of the table.", order = 30)
-    private boolean json;
-
     @Mixin
-    private final CommonOptions common = new CommonOptions();
+    private final CommonOptions common = CommonOptions.withJson(30, "Print one JSON object instead of the table.");
 
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
-        Callable<ExitCode> task = plan(output);
-        return StopSignal.stops(ExitCode.INTERRUPTED, task);
+        Callable<ExitCode> task = common.checked(() -> plan(output));
+        return StopSignal.run(ExitCode.INTERRUPTED, task);
     }
 
     private Callable<ExitCode> plan(Output output) {
-        try {
-            DrillProgress progress = new DrillProgress(output);
-            if (campaign != null) {
-                Campaign plan = planCampaign(campaign, progress);
-                checkPicture();
-                return () -> runCampaign(plan, output);
-            }
-            Callable<Finished> drill = planDrill(progress);
+        DrillProgress progress = new DrillProgress(output);
+        if (campaign != null) {
+            Campaign plan = planCampaign(campaign, progress);
             checkPicture();
-            checkFolder("report", report);
-            if (picture != null) {
-                checkFolder("picture", picture);
-            }
-            return () -> print(drill.call(), output);
-        } catch (IllegalArgumentException e) {
-            throw common.misuse(e);
+            return () -> runCampaign(plan, output);
         }
+        Callable<Finished> drill = planDrill(progress);
+        checkPicture();
+        checkFolder("report", report);
+        if (picture != null) {
+            checkFolder("picture", picture);
+        }
+        return () -> print(drill.call(), output);
     }
 
     private Campaign planCampaign(int count, DrillProgress progress) {
@@ -206,27 +199,23 @@ public final class DrillCommand implements Callable<Integer> {
     }
 
     private ExitCode print(Finished drill, Output output) {
-        if (json) {
-            output.json(drill.facts());
-        } else {
-            output.text("\n" + drill.table());
-            output.line("\nReport: " + report.toAbsolutePath().toUri());
+        output.result(drill.facts(), text -> {
+            text.text("\n" + drill.table());
+            text.line("\nReport: " + report.toAbsolutePath().toUri());
             if (picture != null) {
-                output.line("Picture: " + picture.toAbsolutePath().toUri());
+                text.line("Picture: " + picture.toAbsolutePath().toUri());
             }
-            output.line("Again:  " + drill.command().replace("lockstep drill", Output.commandName() + " drill"));
-        }
+            text.line("Again:  " + drill.command().replace("lockstep drill", Output.commandName() + " drill"));
+        });
         return exitCode(List.of(drill.verdict().kind()));
     }
 
     private ExitCode runCampaign(Campaign plan, Output output) throws InterruptedException {
         List<Campaign.Entry> entries = plan.run();
-        if (json) {
-            output.json(new DrillFacts.CampaignFacts(1, out.toString(), entries));
-        } else {
-            output.text("\n" + Campaign.summary(entries));
-            output.line("Reports: " + out.toAbsolutePath().toUri());
-        }
+        output.result(new DrillFacts.CampaignFacts(1, out.toString(), entries), text -> {
+            text.text("\n" + Campaign.summary(entries));
+            text.line("Reports: " + out.toAbsolutePath().toUri());
+        });
         return exitCode(entries.stream().map(Campaign.Entry::verdict).toList());
     }
 

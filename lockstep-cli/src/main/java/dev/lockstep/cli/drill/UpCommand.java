@@ -112,7 +112,7 @@ public final class UpCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         Output output = common.output();
         LocalRedis plan = common.checked(() -> plan(output));
-        return StopSignal.stops(ExitCode.OK, () -> run(plan, output));
+        return StopSignal.run(ExitCode.OK, () -> run(plan, output));
     }
 
     private LocalRedis plan(Output output) {

@@ -92,7 +92,7 @@ public final class DoctorCommand implements Callable<Integer> {
                         folders.stream().map(Path::toString))
                 .toList();
         AcceptedFindings accepted = common.checked(() -> accept.newFilter(names));
-        return StopSignal.stops(ExitCode.INTERRUPTED, () -> run(output, accepted));
+        return StopSignal.run(ExitCode.INTERRUPTED, () -> run(output, accepted));
     }
 
     private ExitCode run(Output output, AcceptedFindings accepted) {
@@ -107,12 +107,10 @@ public final class DoctorCommand implements Callable<Integer> {
         List<BackupReport> backups = folders.stream()
                 .map(folder -> accepted.without(folder.toString(), backupAge.examine(folder)))
                 .toList();
-        if (output.isJson()) {
-            output.json(new Facts(1, reports, backups, accepted.all()));
-        } else {
-            backups.forEach(backup -> output.lines(DoctorText.lines(backup)));
-            output.lines(accepted.lines());
-        }
+        output.result(new Facts(1, reports, backups, accepted.all()), text -> {
+            backups.forEach(backup -> text.lines(DoctorText.lines(backup)));
+            text.lines(accepted.lines());
+        });
         if (reports.stream().anyMatch(report -> report.servers() == 0)) {
             return ExitCode.CANNOT_CONNECT;
         }

@@ -101,7 +101,7 @@ public final class StatusCommand implements Callable<Integer> {
         if (watch != null && failOn != null) {
             throw common.misuse("--fail-on does not go with --watch, which has no end; leave out one of them");
         }
-        return StopSignal.stops(watch == null ? ExitCode.INTERRUPTED : ExitCode.OK, () -> run(output));
+        return StopSignal.run(watch == null ? ExitCode.INTERRUPTED : ExitCode.OK, () -> run(output));
     }
 
     private ExitCode run(Output output) throws InterruptedException {
@@ -165,11 +165,7 @@ public final class StatusCommand implements Callable<Integer> {
         throw why;
     }
 
-    private void show(DeploymentStatus status, Screen screen, Output output) {
-        if (output.isJson()) {
-            output.json(status);
-        } else {
-            screen.show(StatusText.lines(status));
-        }
+    private static void show(DeploymentStatus status, Screen screen, Output output) {
+        output.result(status, text -> screen.show(StatusText.lines(status)));
     }
 }

@@ -78,7 +78,7 @@ public final class SwitchoverCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
-        return StopSignal.stops(ExitCode.INTERRUPTED, () -> run(output));
+        return StopSignal.run(ExitCode.INTERRUPTED, () -> run(output));
     }
 
     private ExitCode run(Output output) {

@@ -121,7 +121,7 @@ public final class WatchCommand implements Callable<Integer> {
             return (Watch.testAlarm(settings, output::line) ? ExitCode.OK : ExitCode.FAILURE).code();
         }
         WatchSettings settings = common.checked(this::settings);
-        return StopSignal.stops(ExitCode.OK, () -> {
+        return StopSignal.run(ExitCode.OK, () -> {
             try (Watch watch = Watch.start(settings)) {
                 output.line("The page is at " + watch.uri());
                 new CountDownLatch(1).await();

@@ -88,17 +88,12 @@ public final class CommonOptions {
         return new ParameterException(command.commandLine(), why);
     }
 
-    /** The same for a refusal by another module. */
-    public ParameterException misuse(IllegalArgumentException why) {
-        return misuse(String.valueOf(why.getMessage()));
-    }
-
     /** Builds something from the options. If that throws an {@link IllegalArgumentException}, the user has misused them. */
     public <T> T checked(Supplier<T> fromOptions) {
         try {
             return fromOptions.get();
         } catch (IllegalArgumentException e) {
-            throw misuse(e);
+            throw misuse(String.valueOf(e.getMessage()));
         }
     }
 

@@ -68,18 +68,13 @@ public final class Output {
         return json;
     }
 
-    /** Prints a command's result: with {@code --json} the facts, or else what {@code asText} prints. */
+    /** Prints a command's result: with {@code --json} the facts as one object on one line, or else what {@code asText} prints. */
     public void result(Object facts, Consumer<Output> asText) {
         if (json) {
-            json(facts);
+            out.println(Json.MAPPER.writeValueAsString(facts));
         } else {
             asText.accept(this);
         }
-    }
-
-    /** Prints one object on one line. */
-    public void json(Object value) {
-        out.println(Json.MAPPER.writeValueAsString(value));
     }
 
     public void progress(String line) {

@@ -17,12 +17,12 @@ public final class StopSignal {
     private StopSignal() {}
 
     /** Runs the task, and returns its exit code, or {@code whenStopped} if a signal stopped it. */
-    public static int stops(ExitCode whenStopped, Callable<ExitCode> task) throws Exception {
-        return stops(whenStopped, task, () -> {});
+    public static int run(ExitCode whenStopped, Callable<ExitCode> task) throws Exception {
+        return run(whenStopped, task, () -> {});
     }
 
     /** @param afterStop runs after a signal has stopped the task, whatever exception the task then threw */
-    public static int stops(ExitCode whenStopped, Callable<ExitCode> task, Runnable afterStop) throws Exception {
+    public static int run(ExitCode whenStopped, Callable<ExitCode> task, Runnable afterStop) throws Exception {
         Thread runner = Thread.currentThread();
         AtomicInteger received = new AtomicInteger();
         for (String signal : SIGNALS) {
