@@ -254,7 +254,7 @@ public final class BackupCommand implements Callable<Integer> {
                 state.oldest().map(Instant::toString).orElse(null),
                 state.latest().map(Instant::toString).orElse(null),
                 state.bytes());
-        output.result(facts, text -> print(facts, text));
+        output.result(facts, stdout -> print(facts, stdout));
     }
 
     private void print(Facts facts, Output output) {

@@ -325,7 +325,8 @@ public final class SyncCommand implements Callable<Integer> {
         // Check at least once a second, so that a failure ends the command even if --interval is long.
         Duration step = Collections.min(List.of(serviceOptions.interval(), SECOND));
         try (Screen screen = Screen.on(output, !output.isJson() && !serviceOptions.logs() && Output.isTerminal(1))) {
-            Consumer<SyncFacts> show = facts -> output.result(facts, text -> printProgress(facts, log, text, screen));
+            Consumer<SyncFacts> show =
+                    facts -> output.result(facts, stdout -> printProgress(facts, log, stdout, screen));
             AtomicReference<Duration> nextShown = new AtomicReference<>(Duration.ZERO);
             Consumer<SyncProgress> onProgress = now -> {
                 SyncFacts facts = speed.facts(now);

@@ -199,22 +199,22 @@ public final class DrillCommand implements Callable<Integer> {
     }
 
     private ExitCode print(Finished drill, Output output) {
-        output.result(drill.facts(), text -> {
-            text.text("\n" + drill.table());
-            text.line("\nReport: " + report.toAbsolutePath().toUri());
+        output.result(drill.facts(), stdout -> {
+            stdout.text("\n" + drill.table());
+            stdout.line("\nReport: " + report.toAbsolutePath().toUri());
             if (picture != null) {
-                text.line("Picture: " + picture.toAbsolutePath().toUri());
+                stdout.line("Picture: " + picture.toAbsolutePath().toUri());
             }
-            text.line("Again:  " + drill.command().replace("lockstep drill", Output.commandName() + " drill"));
+            stdout.line("Again:  " + drill.command().replace("lockstep drill", Output.commandName() + " drill"));
         });
         return exitCode(List.of(drill.verdict().kind()));
     }
 
     private ExitCode runCampaign(Campaign plan, Output output) throws InterruptedException {
         List<Campaign.Entry> entries = plan.run();
-        output.result(new DrillFacts.CampaignFacts(1, out.toString(), entries), text -> {
-            text.text("\n" + Campaign.summary(entries));
-            text.line("Reports: " + out.toAbsolutePath().toUri());
+        output.result(new DrillFacts.CampaignFacts(1, out.toString(), entries), stdout -> {
+            stdout.text("\n" + Campaign.summary(entries));
+            stdout.line("Reports: " + out.toAbsolutePath().toUri());
         });
         return exitCode(entries.stream().map(Campaign.Entry::verdict).toList());
     }

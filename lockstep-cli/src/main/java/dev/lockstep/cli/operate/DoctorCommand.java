@@ -107,9 +107,9 @@ public final class DoctorCommand implements Callable<Integer> {
         List<BackupReport> backups = folders.stream()
                 .map(folder -> accepted.without(folder.toString(), backupAge.examine(folder)))
                 .toList();
-        output.result(new Facts(1, reports, backups, accepted.all()), text -> {
-            backups.forEach(backup -> text.lines(DoctorText.lines(backup)));
-            text.lines(accepted.lines());
+        output.result(new Facts(1, reports, backups, accepted.all()), stdout -> {
+            backups.forEach(backup -> stdout.lines(DoctorText.lines(backup)));
+            stdout.lines(accepted.lines());
         });
         if (reports.stream().anyMatch(report -> report.servers() == 0)) {
             return ExitCode.CANNOT_CONNECT;

@@ -166,6 +166,6 @@ public final class StatusCommand implements Callable<Integer> {
     }
 
     private static void show(DeploymentStatus status, Screen screen, Output output) {
-        output.result(status, text -> screen.show(StatusText.lines(status)));
+        output.result(status, stdout -> screen.show(StatusText.lines(status)));
     }
 }
