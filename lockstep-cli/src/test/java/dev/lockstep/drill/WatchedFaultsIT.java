@@ -38,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Each fault of the drills with {@code watch} beside it. The test asks the servers itself whether keys are gone, and whether a shard
- * takes writes. It is in the drill's package to use its faults.
+ * takes writes.
  */
 @Tag("full")
 @Timeout(3_600)

@@ -6,10 +6,10 @@ import java.util.List;
 import java.util.Map;
 
 /** Counts the calls of one client or cache by the quarter of a second in which they ended. */
-final class Buckets {
+public final class Buckets {
 
     /** What is counted, as in {@link Throughput}. */
-    enum Series {
+    public enum Series {
         READS,
         WRITES,
         FAILED,
@@ -22,16 +22,16 @@ final class Buckets {
     private final Map<Series, int[]> counts = new EnumMap<>(Series.class);
     private final int size;
 
-    Buckets(long lengthNanos) {
+    public Buckets(long lengthNanos) {
         size = (int) (lengthNanos / NANOS) + 1;
     }
 
     /** A moment before or after the drill counts for the first or the last bucket. */
-    void count(Series series, long atNanos) {
+    public void count(Series series, long atNanos) {
         buckets(series)[(int) Math.max(0, Math.min(size - 1, atNanos / NANOS))]++;
     }
 
-    Throughput throughput() {
+    public Throughput throughput() {
         return new Throughput(
                 NANOS,
                 of(Series.READS),

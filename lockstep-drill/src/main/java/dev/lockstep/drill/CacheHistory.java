@@ -21,7 +21,7 @@ record CacheHistory(
         List<Lapse> lapses) {
 
     /** The time of an event that never happened. */
-    static final long NEVER = Long.MAX_VALUE;
+    static final long NEVER = DatabaseOutage.NEVER;
 
     /** Whether a read's own load went to a replica of the database. */
     enum Replica {

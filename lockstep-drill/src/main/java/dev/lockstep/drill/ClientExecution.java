@@ -12,7 +12,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** One run of the client's drill: its servers, its clients and its faults. */
-final class ClientExecution implements AutoCloseable {
+public final class ClientExecution implements AutoCloseable {
 
     /** Behind an address, calls go on this long after the last fault, to show that the client has found the primary again. */
     private static final Duration AFTERWARDS = Duration.ofSeconds(2);
@@ -37,7 +37,7 @@ final class ClientExecution implements AutoCloseable {
     }
 
     /** Drills Lockstep, and plain Lettuce as control. */
-    static DrillResult run(DrillSettings settings, DrillListener listener) throws InterruptedException {
+    public static DrillResult run(DrillSettings settings, DrillListener listener) throws InterruptedException {
         return run(settings, Clients.USUAL, listener);
     }
 

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /** What the table of the client's drill shows, and the notes that go with it. */
-final class ClientTable {
+public final class ClientTable {
 
     private static final String UNCONFIRMED_MEANING =
             "These writes were applied. They had asked to be told if a replica did not hold them in time. A client that"
@@ -17,7 +17,7 @@ final class ClientTable {
 
     private ClientTable() {}
 
-    static Table<ClientResult> of(DrillResult result) {
+    public static Table<ClientResult> of(DrillResult result) {
         Table<ClientResult> table = new Table<>(result.clients(), ClientResult::name, ClientResult::verdict);
         for (Anomaly anomaly : Anomaly.values()) {
             table.finding(
@@ -49,12 +49,12 @@ final class ClientTable {
     }
 
     /** The longest time in which no such call succeeded. */
-    static String stall(Figures.Times times) {
+    public static String stall(Figures.Times times) {
         return Words.millis(times.stall());
     }
 
     /** One sentence for each promise that the client did not make, and one for what was judged instead of a report of losses. */
-    static List<String> notJudged(ClientResult client) {
+    public static List<String> notJudged(ClientResult client) {
         List<String> sentences = new ArrayList<>();
         client.notJudged()
                 .forEach((promise, why) -> sentences.add("Not judged, since " + why + ": " + promise.description()));
@@ -65,7 +65,7 @@ final class ClientTable {
         return sentences;
     }
 
-    static int count(ClientResult client, Anomaly anomaly) {
+    public static int count(ClientResult client, Anomaly anomaly) {
         return client.findings().stream()
                 .filter(finding -> finding.anomaly() == anomaly)
                 .mapToInt(finding -> finding.violations().size())
@@ -93,7 +93,7 @@ final class ClientTable {
     }
 
     /** Failures by their reason, the most frequent first, such as {@code timed out 3, not connected 2}. */
-    static String failures(Figures figures) {
+    public static String failures(Figures figures) {
         Map<String, Long> failures = new HashMap<>(figures.failures());
         failures.computeIfPresent(
                 LockstepSubject.NOT_DURABLE, (reason, count) -> count - Math.max(0, figures.unconfirmed()));

@@ -20,7 +20,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /** One run of a copy drill: its servers, its writer, its copier and its faults. */
-final class CopyExecution implements AutoCloseable {
+public final class CopyExecution implements AutoCloseable {
     /* MIGRATE shifts a time of expiry by its own duration. So if slots have moved, the writer rewrites the expiring keys at the end.
      * The times of expiry must then be equal too. A copy key by key needs no such help: it reads each moved key again. */
 
@@ -73,7 +73,7 @@ final class CopyExecution implements AutoCloseable {
         this.striker = new CopyStriker(source, target, copier, emptySource, waiter, this::killed);
     }
 
-    static CopyResult run(CopyDrillSettings settings, DrillListener listener) throws InterruptedException {
+    public static CopyResult run(CopyDrillSettings settings, DrillListener listener) throws InterruptedException {
         return run(settings, listener, CopierMain.class, target -> {});
     }
 

@@ -3,12 +3,12 @@ package dev.lockstep.drill;
 import dev.lockstep.drill.CopyDrillSettings.Kind;
 
 /** Which faults of a copy need a certain kind of deployment. The settings ask this, so it stays apart from the code that runs servers. */
-final class CopyFaultFit {
+public final class CopyFaultFit {
 
     private CopyFaultFit() {}
 
     /** Whether the fault applies to a copy between these kinds of deployments. */
-    static boolean fits(CopyFault fault, Kind from, Kind to) {
+    public static boolean fits(CopyFault fault, Kind from, Kind to) {
         return switch (fault) {
             case LOSE_SOURCE -> from != Kind.STANDALONE;
             case MOVE_TARGET_SLOTS -> to == Kind.CLUSTER;

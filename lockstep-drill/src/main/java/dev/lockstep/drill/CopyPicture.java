@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Locale;
 
 /** The timeline of a drill of copies as one SVG: faults, the phase of the copy, how far it was behind, and the writes. */
-final class CopyPicture {
+public final class CopyPicture {
     private static final double BANDS = 34;
     private static final double PHASES = 40;
     private static final double LANE = 20;
@@ -29,12 +29,12 @@ final class CopyPicture {
         this.axis = new TimeAxis(svg, length, BOTTOM);
     }
 
-    static String of(CopyResult result) {
+    public static String of(CopyResult result) {
         return new CopyPicture(result).draw();
     }
 
     /** The colour of a phase in the report. */
-    static String fill(SyncProgress.Phase phase) {
+    public static String fill(SyncProgress.Phase phase) {
         return switch (phase) {
             case CONNECTING -> "var(--down)";
             case FULL_COPY -> "var(--catching)";

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /** One run of a database drill: its servers, its pods and its faults. */
-final class DatabaseExecution implements AutoCloseable {
+public final class DatabaseExecution implements AutoCloseable {
 
     private static final long SAMPLE_NANOS = 100_000_000;
 
@@ -61,7 +61,8 @@ final class DatabaseExecution implements AutoCloseable {
     }
 
     /** Drills Lockstep's caches, and the controls if the settings have them. */
-    static DatabaseResult run(DatabaseDrillSettings settings, DrillListener listener) throws InterruptedException {
+    public static DatabaseResult run(DatabaseDrillSettings settings, DrillListener listener)
+            throws InterruptedException {
         List<CachedSubject> subjects = CachedSubject.all().stream()
                 .filter(subject -> settings.database().controls() || !subject.isControl())
                 .toList();

@@ -6,7 +6,7 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
 /** One row for each {@link DatabaseFault}: what reports call it, whom it strikes, and how it begins and is healed. */
-final class DatabaseFaultTable {
+public final class DatabaseFaultTable {
 
     /** Whom a fault strikes. */
     enum Target {
@@ -33,7 +33,7 @@ final class DatabaseFaultTable {
     private DatabaseFaultTable() {}
 
     /** What happens, in a few words. */
-    static String what(DatabaseFault fault) {
+    public static String what(DatabaseFault fault) {
         return of(fault).what();
     }
 

@@ -22,7 +22,7 @@ public record DatabaseOutage(
         Map<String, Long> backNanos) {
 
     /** The time of an event that did not happen before the drill ended. */
-    public static final long NEVER = CacheHistory.NEVER;
+    public static final long NEVER = Long.MAX_VALUE;
 
     public DatabaseOutage {
         backNanos = Collections.unmodifiableMap(new LinkedHashMap<>(backNanos));

@@ -14,7 +14,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** The Redis servers of a drill, with its clock. It starts and observes them, injects the faults, and waits for recovery. */
-final class DrilledServers implements AutoCloseable {
+public final class DrilledServers implements AutoCloseable {
     static final String PASSWORD = "drill";
 
     private static final long TICK_NANOS = 20_000_000;
@@ -53,7 +53,7 @@ final class DrilledServers implements AutoCloseable {
     }
 
     /** @param serverBin null for the bundled server */
-    static DrilledServers start(
+    public static DrilledServers start(
             DrillSettings.Topology topology, @Nullable Path serverBin, LongSupplier nanoTime, DrillListener listener) {
         LocalRedis plan = plan(topology).password(PASSWORD).links(true);
         if (serverBin != null) {
@@ -83,24 +83,24 @@ final class DrilledServers implements AutoCloseable {
     }
 
     /** Puts a model of an endpoint in front of the servers. Returns the URIs for its clients. */
-    List<String> behind(DrillEndpoint endpoint) {
+    public List<String> behind(DrillEndpoint endpoint) {
         addresses = new Addresses(EndpointModel.of(endpoint.id()), deployment, observed.shard(0), this::reportFault);
         addresses.open();
         return addresses.uris();
     }
 
     /** Sets the drill's clock to zero, just before the first call. */
-    void startClock() {
+    public void startClock() {
         origin = nanoTime.getAsLong();
     }
 
     /** The time of the first call, by the clock that all processes of this machine share. */
-    long origin() {
+    public long origin() {
         return origin;
     }
 
     /** Nanoseconds since the first call. */
-    long now() {
+    public long now() {
         return nanoTime.getAsLong() - origin;
     }
 
@@ -109,7 +109,7 @@ final class DrilledServers implements AutoCloseable {
     }
 
     /** Reports progress once a second at most. {@code calls} gets the nanoseconds since the last report. */
-    void reportProgress(long length, LongFunction<List<DrillListener.Calls>> calls) {
+    public void reportProgress(long length, LongFunction<List<DrillListener.Calls>> calls) {
         long now = now();
         if (now - progressShownAt >= SECOND) {
             long since = now - progressShownAt;
@@ -118,15 +118,15 @@ final class DrilledServers implements AutoCloseable {
         }
     }
 
-    LocalDeployment deployment() {
+    public LocalDeployment deployment() {
         return deployment;
     }
 
-    ObservedShards observed() {
+    public ObservedShards observed() {
         return observed;
     }
 
-    Placement placement() {
+    public Placement placement() {
         return placement;
     }
 
@@ -136,19 +136,20 @@ final class DrilledServers implements AutoCloseable {
      * @param keySlots the slots in which the workload has keys
      * @param calls how many calls have been answered until now
      */
-    FaultLoop faults(Schedule schedule, Set<Integer> keySlots, LongSupplier calls) {
+    public FaultLoop faults(Schedule schedule, Set<Integer> keySlots, LongSupplier calls) {
         return faults(schedule, keySlots, calls, null);
     }
 
     /** @param application the process that {@link FaultKind#PAUSE_APP} freezes; null if the schedule lacks that fault */
-    FaultLoop faults(Schedule schedule, Set<Integer> keySlots, LongSupplier calls, @Nullable LocalProcess application) {
+    public FaultLoop faults(
+            Schedule schedule, Set<Integer> keySlots, LongSupplier calls, @Nullable LocalProcess application) {
         FaultContext context =
                 new FaultContext(deployment, observed, placement, keySlots, guard, this::now, application);
         return new FaultLoop(context, poller, schedule, calls, this::reportFault);
     }
 
     /** Injects the faults that are due, until the given time has passed and all faults are over. */
-    void strike(FaultLoop faults, Duration length, Runnable meanwhile) throws InterruptedException {
+    public void strike(FaultLoop faults, Duration length, Runnable meanwhile) throws InterruptedException {
         while (now() < length.toNanos() || !faults.isDone()) {
             observe();
             faults.tick(now());
@@ -158,7 +159,7 @@ final class DrilledServers implements AutoCloseable {
     }
 
     /** Heals the remaining faults. Returns when the deployment has recovered, or the time for that is up. */
-    void recover(FaultLoop faults) throws InterruptedException {
+    public void recover(FaultLoop faults) throws InterruptedException {
         faults.healAll(now());
         long patience = now() + PATIENCE_NANOS;
         while (!poller.isWhole() && now() < patience) {
@@ -175,7 +176,7 @@ final class DrilledServers implements AutoCloseable {
         }
     }
 
-    boolean isWhole() {
+    public boolean isWhole() {
         return poller.isWhole();
     }
 
@@ -184,7 +185,7 @@ final class DrilledServers implements AutoCloseable {
     }
 
     /** The servers and their settings that are not defaults, one line each. */
-    List<String> description() {
+    public List<String> description() {
         List<String> lines = new ArrayList<>(
                 List.of(deployment.serverVersion(), shape() + ", and a proxy before each of them for faults of links"));
         if (addresses != null) {
@@ -202,7 +203,7 @@ final class DrilledServers implements AutoCloseable {
     }
 
     /** How often another node became primary. */
-    int failovers() {
+    public int failovers() {
         return (int) observed.changes().stream()
                 .filter(change -> !change.from().equals(change.to()))
                 .count();

@@ -12,7 +12,7 @@ import java.util.stream.Stream;
  * @param hasReader whether a second address leads to the replicas
  * @param spreads whether the address spreads connections over all nodes, instead of following the primary
  */
-record EndpointModel(String id, EndpointKind kind, boolean hasReader, boolean spreads) {
+public record EndpointModel(String id, EndpointKind kind, boolean hasReader, boolean spreads) {
 
     /** Every model, by its id. */
     private static final Map<String, EndpointModel> ALL = Stream.concat(
@@ -23,7 +23,7 @@ record EndpointModel(String id, EndpointKind kind, boolean hasReader, boolean sp
             .collect(Collectors.toMap(EndpointModel::id, model -> model));
 
     /** @throws IllegalArgumentException if there is no such model; the message lists the known ones */
-    static EndpointModel of(String id) {
+    public static EndpointModel of(String id) {
         EndpointModel model = ALL.get(id);
         if (model == null) {
             throw new IllegalArgumentException(

@@ -10,7 +10,7 @@ import java.time.Duration;
  * @param pick which shard, and which of several possible targets in it
  * @param delay the delay of a slow link in each direction; zero for other faults
  */
-record Fault(FaultKind kind, Duration lasting, int pick, Duration delay) {
+public record Fault(FaultKind kind, Duration lasting, int pick, Duration delay) {
 
     /** The shard that the fault strikes. */
     int shard(int shards) {

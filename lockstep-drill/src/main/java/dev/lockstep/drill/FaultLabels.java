@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.function.Function;
 
 /** Places the names of faults above a time axis, so that they do not overlap. */
-final class FaultLabels {
+public final class FaultLabels {
     /** A generous width of one letter, since the reader's fonts are unknown. */
     private static final double LETTER = 7.2;
 
@@ -18,12 +18,12 @@ final class FaultLabels {
      * @param line from 0, the one next to the axis
      * @param fitsLarge whether it also fits on a small screen, where letters are larger
      */
-    record Label(FaultWindow fault, String text, double x, double end, int line, boolean fitsLarge) {}
+    public record Label(FaultWindow fault, String text, double x, double end, int line, boolean fitsLarge) {}
 
     private final List<Label> all = new ArrayList<>();
 
     /** @param right where names must end */
-    FaultLabels(List<FaultWindow> faults, Function<FaultWindow, String> name, TimeAxis axis, double right) {
+    public FaultLabels(List<FaultWindow> faults, Function<FaultWindow, String> name, TimeAxis axis, double right) {
         double[] ends = new double[MOST_LINES];
         double largeEnd = 0;
         for (FaultWindow fault : faults) {
@@ -45,11 +45,11 @@ final class FaultLabels {
     }
 
     /** The labels in time order, without those that have no room. */
-    List<Label> all() {
+    public List<Label> all() {
         return all;
     }
 
-    int lines() {
+    public int lines() {
         return all.stream().mapToInt(label -> label.line() + 1).max().orElse(0);
     }
 }

@@ -15,10 +15,10 @@ import org.jspecify.annotations.Nullable;
  * Carries out a schedule: begins each fault when it is due and the deployment can bear it, heals it, and notes when the deployment has
  * recovered. One thread calls {@link #tick} every few milliseconds; time is an argument.
  */
-final class FaultLoop {
+public final class FaultLoop {
 
     /** Fewer calls within a fault prove nothing about it; the shard that it strikes must have its share of them. */
-    static final int CALLS_PER_FAULT = 200;
+    public static final int CALLS_PER_FAULT = 200;
 
     private static final long PATIENCE_NANOS = 60_000_000_000L;
     /** The effects of a fault show in the calls right after it, so this many calls still count as part of the fault. */
@@ -220,7 +220,7 @@ final class FaultLoop {
     }
 
     /** Whether every fault was injected, healed and settled, or the loop has given up. */
-    boolean isDone() {
+    public boolean isDone() {
         return problem != null || (due.isEmpty() && running.isEmpty());
     }
 
@@ -234,12 +234,12 @@ final class FaultLoop {
 
     /** Why a fault could not be injected; null if all were. */
     @Nullable
-    String problem() {
+    public String problem() {
         return problem;
     }
 
     /** The faults so far, in the order of their start. */
-    List<FaultWindow> windows(long now) {
+    public List<FaultWindow> windows(long now) {
         List<FaultWindow> all = new ArrayList<>(done);
         running.forEach(fault -> all.add(window(fault, now)));
         all.sort((a, b) -> Long.compare(a.fromNanos(), b.fromNanos()));

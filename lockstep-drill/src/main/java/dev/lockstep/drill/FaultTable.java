@@ -20,7 +20,7 @@ import java.util.concurrent.locks.LockSupport;
  * <p>To add a fault, give it a constant in {@code FaultKind} and a row in {@link #of}. {@code --faults} then takes its id. It does not
  * join the default faults, so every seed keeps its schedule.
  */
-final class FaultTable {
+public final class FaultTable {
 
     /** What a fault strikes. For the first three, the drill picks a server. */
     enum Target {
@@ -33,7 +33,7 @@ final class FaultTable {
     }
 
     /** What schedules and checkers must know of a fault. */
-    enum Trait {
+    public enum Trait {
         /** The shard needs a new primary, or its primary restarts. */
         TAKES_PRIMARY,
         /** A replica of the same shard is struck together with the primary. */
@@ -72,17 +72,17 @@ final class FaultTable {
     }
 
     /** @param inShort the fault in two or three words, for a reader who knows only primaries and replicas */
-    record Row(String inShort, Target target, Lasting lasting, Action action, Set<Trait> traits) {
+    public record Row(String inShort, Target target, Lasting lasting, Action action, Set<Trait> traits) {
 
         private Row with(Trait... all) {
             return new Row(inShort, target, lasting, action, Set.of(all));
         }
 
-        boolean has(Trait trait) {
+        public boolean has(Trait trait) {
             return traits.contains(trait);
         }
 
-        boolean fits(DrillSettings.Topology topology) {
+        public boolean fits(DrillSettings.Topology topology) {
             return switch (topology) {
                 case SENTINEL -> !has(Trait.CLUSTER_ONLY);
                 // A cluster's shard has one replica. If that is struck too, no node can take over.
@@ -103,7 +103,7 @@ final class FaultTable {
 
     private FaultTable() {}
 
-    static Row of(FaultKind kind) {
+    public static Row of(FaultKind kind) {
         return switch (kind) {
             case KILL_PRIMARY ->
                 row("primary killed", Target.PRIMARY, millis(2_000, 5_000), FaultTable::kill)

@@ -16,10 +16,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Runs deploy/guard.sh, which the build copies next to this class, as a server's start script would. */
-record Guard(@Nullable Path serverBin, String password) {
+public record Guard(@Nullable Path serverBin, String password) {
 
     /** The client next to the server, or else on the PATH. */
-    static Path cli(@Nullable Path serverBin) {
+    public static Path cli(@Nullable Path serverBin) {
         Stream<Path> beside =
                 Stream.ofNullable(serverBin).map(bin -> bin.toAbsolutePath().resolveSibling("."));
         String path = System.getenv().getOrDefault("PATH", "");

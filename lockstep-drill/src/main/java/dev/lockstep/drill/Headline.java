@@ -4,14 +4,14 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** The result of a drill in two sentences. */
-final class Headline {
-    static final String WIPED = "The replicas copied a primary that came back empty. No client can prevent that;"
+public final class Headline {
+    public static final String WIPED = "The replicas copied a primary that came back empty. No client can prevent that;"
             + " the guard can (docs/guard.md).";
 
     private Headline() {}
 
     /** The verdict on the client under test, in one sentence. */
-    static String of(DrillResult result) {
+    public static String of(DrillResult result) {
         ClientResult client = result.clients().get(0);
         String calls = Words.number(client.figures().calls()) + " calls through "
                 + Words.count(result.faults().size(), "fault") + failovers(result) + ".";
@@ -24,7 +24,7 @@ final class Headline {
     }
 
     /** The first words of {@link #of}, which give the verdict. */
-    static String inShort(DrillResult result) {
+    public static String inShort(DrillResult result) {
         ClientResult client = result.clients().get(0);
         if (serversLostWrites(result)) {
             return "Without the guard, the servers lost "
@@ -39,7 +39,7 @@ final class Headline {
     }
 
     /** Whether an unguarded primary came back empty, and nothing went wrong but the loss, which no client can prevent. */
-    static boolean serversLostWrites(DrillResult result) {
+    public static boolean serversLostWrites(DrillResult result) {
         ClientResult client = result.clients().get(0);
         return result.faults().stream().anyMatch(fault -> fault.kind() == FaultKind.UNGUARDED_EMPTY_PRIMARY)
                 && result.verdict().kind() != Verdict.Kind.UNKNOWN
@@ -50,7 +50,7 @@ final class Headline {
     }
 
     /** The reasons of an UNKNOWN verdict, followed by the results of the controls. */
-    static String lead(DrillResult result) {
+    public static String lead(DrillResult result) {
         List<String> sentences = new ArrayList<>();
         if (result.verdict().kind() == Verdict.Kind.UNKNOWN) {
             sentences.addAll(
@@ -64,7 +64,7 @@ final class Headline {
     }
 
     /** The result of each control in one sentence; empty if there was no control. */
-    static String controls(DrillResult result) {
+    public static String controls(DrillResult result) {
         List<String> sentences = new ArrayList<>();
         for (ClientResult control : result.clients().subList(1, result.clients().size())) {
             List<String> seen = new ArrayList<>();

@@ -4,17 +4,17 @@ import java.time.Duration;
 import java.util.SplittableRandom;
 
 /** The range from which a schedule draws how long a fault lasts. */
-record Lasting(int shortestMillis, int longestMillis) {
+public record Lasting(int shortestMillis, int longestMillis) {
 
     /** For a fault that is over as soon as its work is done. */
-    static final Lasting NO_TIME = new Lasting(0, 0);
+    public static final Lasting NO_TIME = new Lasting(0, 0);
 
-    static Lasting millis(int shortest, int longest) {
+    public static Lasting millis(int shortest, int longest) {
         return new Lasting(shortest, longest);
     }
 
     /** Takes a random number only if there is a choice. */
-    Duration draw(SplittableRandom random) {
+    public Duration draw(SplittableRandom random) {
         int spread = longestMillis - shortestMillis;
         return Duration.ofMillis(spread == 0 ? shortestMillis : shortestMillis + random.nextInt(spread));
     }

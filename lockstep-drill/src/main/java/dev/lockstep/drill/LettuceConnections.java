@@ -33,7 +33,7 @@ import java.util.concurrent.TimeUnit;
  * @param replicas reads from replicas where it can
  * @param settings the settings that are not defaults, one line each
  */
-record LettuceConnections(
+public record LettuceConnections(
         RedisClusterCommands<String, String> primary,
         RedisClusterCommands<String, String> replicas,
         List<String> settings,
@@ -46,7 +46,7 @@ record LettuceConnections(
      * @param timeout of each call
      * @param resources are shut down together with the connections, and also if connecting fails
      */
-    static LettuceConnections open(String uri, Duration timeout, ClientResources resources) {
+    public static LettuceConnections open(String uri, Duration timeout, ClientResources resources) {
         try {
             return uri.startsWith(CLUSTER) ? cluster(uri, timeout, resources) : sentinel(uri, timeout, resources);
         } catch (RuntimeException e) {
@@ -56,7 +56,7 @@ record LettuceConnections(
     }
 
     /** As {@link #open}, for one address, or for two of which the second leads to replicas. */
-    static LettuceConnections behind(
+    public static LettuceConnections behind(
             DrillEndpoint endpoint, List<String> addresses, Duration timeout, ClientResources resources) {
         RedisClient client = RedisClient.create(resources);
         Runnable end = () -> {

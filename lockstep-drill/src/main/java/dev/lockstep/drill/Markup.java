@@ -3,11 +3,11 @@ package dev.lockstep.drill;
 import java.util.Locale;
 
 /** Text of SVG and HTML, built piece by piece; everything that is not markup is escaped. */
-final class Markup {
+public final class Markup {
     private final StringBuilder text = new StringBuilder();
 
     /** Appends markup; {@code %s} arguments are escaped, {@code %.1f} are numbers. */
-    Markup add(String markup, Object... arguments) {
+    public Markup add(String markup, Object... arguments) {
         Object[] safe = new Object[arguments.length];
         for (int i = 0; i < arguments.length; i++) {
             safe[i] = arguments[i] instanceof String string ? escaped(string) : arguments[i];

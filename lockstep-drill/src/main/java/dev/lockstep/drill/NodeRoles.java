@@ -11,13 +11,13 @@ import java.util.Set;
  * @param primaryPorts the port of each shard's present or last primary
  * @param shardOfId the number of each node's shard, by the id that the node has in a cluster
  */
-record NodeRoles(int shards, Set<Integer> primaryPorts, Map<String, Integer> shardOfId) implements Serializable {
+public record NodeRoles(int shards, Set<Integer> primaryPorts, Map<String, Integer> shardOfId) implements Serializable {
 
     /**
      * The number of the shard with this {@link dev.lockstep.topology.Shard#name}. In a cluster, that name is a prefix of the id of one
      * of the shard's nodes. Returns -1 if no node has such an id.
      */
-    int shardNamed(String name) {
+    public int shardNamed(String name) {
         return shards == 1
                 ? 0
                 : shardOfId.entrySet().stream()

@@ -15,17 +15,17 @@ import java.util.stream.IntStream;
  * One {@link ObservedShard} for each shard of a deployment, and the shard of each data node. A node never changes its shard, and a new node
  * belongs to the shard of the node that it follows. Thread-safe.
  */
-final class ObservedShards {
+public final class ObservedShards {
     private final List<ObservedShard> shards;
     private final Map<String, Integer> shardOf = new ConcurrentHashMap<>();
     private final Map<Integer, String> nodeAt = new ConcurrentHashMap<>();
     private final Map<String, String> nodeOfId = new ConcurrentHashMap<>();
 
-    ObservedShards(int shards) {
+    public ObservedShards(int shards) {
         this.shards = IntStream.range(0, shards).mapToObj(ObservedShard::new).toList();
     }
 
-    int count() {
+    public int count() {
         return shards.size();
     }
 
@@ -49,11 +49,11 @@ final class ObservedShards {
     }
 
     /** As {@link NodeRoles#shardNamed}. */
-    int shardNamed(String name) {
+    public int shardNamed(String name) {
         return roles().shardNamed(name);
     }
 
-    NodeRoles roles() {
+    public NodeRoles roles() {
         return new NodeRoles(
                 count(),
                 nodeAt.keySet().stream().filter(this::isPrimary).collect(Collectors.toSet()),
@@ -67,7 +67,7 @@ final class ObservedShards {
     }
 
     /** The number of the shard of the node at this port; -1 while it is unknown. */
-    int shardAt(int port) {
+    public int shardAt(int port) {
         String node = nodeAt.get(port);
         return node == null ? -1 : shardOf(node);
     }
@@ -101,7 +101,7 @@ final class ObservedShards {
     }
 
     /** Whether the node at this port is, or was last, the primary of its shard. */
-    boolean isPrimary(int port) {
+    public boolean isPrimary(int port) {
         String node = nodeAt.get(port);
         return node != null && node.equals(shard(shardOf(node)).primary());
     }
@@ -151,7 +151,7 @@ final class ObservedShards {
                 .findFirst();
     }
 
-    List<PrimaryChange> changes() {
+    public List<PrimaryChange> changes() {
         return shards.stream()
                 .flatMap(observedShard -> observedShard.changes().stream())
                 .sorted((a, b) -> Long.compare(a.after(), b.after()))
@@ -159,7 +159,7 @@ final class ObservedShards {
     }
 
     /** The states of every node up to the given time, shard by shard. With several shards, each name includes its shard. */
-    List<NodeLane> lanes(long until) {
+    public List<NodeLane> lanes(long until) {
         List<NodeLane> all = new ArrayList<>();
         for (int shard = 0; shard < count(); shard++) {
             String of = count() == 1 ? "" : "shard " + (shard + 1) + " ";

@@ -14,7 +14,7 @@ import java.util.Objects;
 import java.util.function.Function;
 
 /** The page of a report, put together part by part: one HTML file that needs no network. */
-final class Page {
+public final class Page {
 
     private static final int EVIDENCE_SHOWN = 8;
 
@@ -30,7 +30,7 @@ final class Page {
      * @param lead what follows the headline
      * @param about the servers and the load, in one line
      */
-    Page(Verdict verdict, String headline, String lead, String about) {
+    public Page(Verdict verdict, String headline, String lead, String about) {
         parts.put("style", resource("report.css"));
         parts.putAll(Map.of("tiles", tiles, "legend", legend, "evidence", evidence, "settings", settings));
         text("title", verdict.kind() + ": " + headline);
@@ -46,12 +46,12 @@ final class Page {
     }
 
     /** Adds a tile with one figure for each column of the table. */
-    <T> void tile(String title, Table<T> table, Function<T, String> figure) {
+    public <T> void tile(String title, Table<T> table, Function<T, String> figure) {
         tile(title, table.names(), table.cells(figure));
     }
 
     /** Adds a tile of named figures under a title. The first figure is highlighted. */
-    void tile(String title, List<String> names, List<String> figures) {
+    public void tile(String title, List<String> names, List<String> figures) {
         tiles.add("<div class=\"tile\"><h3>%s</h3><dl>", title);
         for (int i = 0; i < names.size(); i++) {
             String main = i == 0 ? " class=\"main\"" : "";
@@ -61,7 +61,7 @@ final class Page {
     }
 
     /** Shows a {@link TimelinePicture} with its script, its legend and its table of faults. */
-    void timeline(String picture, List<FaultWindow> faults) {
+    public void timeline(String picture, List<FaultWindow> faults) {
         picture(picture, faults(faults));
         parts.put("readout", "\n<p id=\"readout\">Point at the picture to read it.</p>\n");
         parts.put("script", "<script>\n" + resource("report.js") + "</script>\n");
@@ -75,33 +75,33 @@ final class Page {
     }
 
     /** Shows a picture that has no script, and the rows of its table of faults. */
-    void picture(String svg, String faultRows) {
+    public void picture(String svg, String faultRows) {
         parts.putAll(Map.of("timeline", svg, "faults", faultRows, "readout", "", "script", ""));
     }
 
     /** Adds one colour and its meaning to the picture's legend. */
-    void colour(String fill, String meaning) {
+    public void colour(String fill, String meaning) {
         legend.add("<span><i style=\"background:" + fill + "\"></i>%s</span>", meaning);
     }
 
     /** Shows the rows of the table of results, and below it what each verdict means. */
-    void results(String rows, String meaning) {
+    public void results(String rows, String meaning) {
         parts.put("table", rows);
         text("meaning", meaning);
     }
 
     /** Adds a list of evidence. The note stands beside the title, and may be empty. */
-    void evidence(String title, String note, List<String> lines) {
+    public void evidence(String title, String note, List<String> lines) {
         details("<details open>", title, note, lines);
     }
 
     /** As {@link #evidence}, but the reader must click to see the list. */
-    void foldedEvidence(String title, String note, List<String> lines) {
+    public void foldedEvidence(String title, String note, List<String> lines) {
         details("<details>", title, note, lines);
     }
 
     /** Adds the first occurrences of a broken promise to the evidence, and says how many there are. */
-    void finding(String title, List<String> occurrences, long judged, boolean folded) {
+    public void finding(String title, List<String> occurrences, long judged, boolean folded) {
         int count = occurrences.size();
         List<String> lines = new ArrayList<>(occurrences.subList(0, Math.min(count, EVIDENCE_SHOWN)));
         if (count > EVIDENCE_SHOWN) {
@@ -124,20 +124,20 @@ final class Page {
     }
 
     /** Shows the command line that repeats the drill, and how exactly it does so. */
-    void repeat(String command, String howExactly) {
+    public void repeat(String command, String howExactly) {
         text("command", command);
         text("repeat", howExactly);
     }
 
     /** Adds a column of settings. */
-    void settings(String title, List<String> lines) {
+    public void settings(String title, List<String> lines) {
         settings.add("<div><h3>%s</h3><ul>", title);
         lines.forEach(line -> settings.add("<li><code>%s</code></li>", line));
         settings.add("</ul></div>");
     }
 
     /** The whole page, with so many columns of settings side by side. */
-    String html(int columns) {
+    public String html(int columns) {
         text("columns", String.valueOf(columns));
         if (evidence.toString().isEmpty()) {
             evidence("Nothing to show", "", List.of());
@@ -154,7 +154,7 @@ final class Page {
      *
      * @throws UncheckedIOException if it cannot be written
      */
-    static void write(String html, Path file) {
+    public static void write(String html, Path file) {
         try {
             Files.writeString(file, html);
         } catch (IOException e) {
@@ -181,7 +181,7 @@ final class Page {
     }
 
     /** Reads a resource from the jar. */
-    static String resource(String name) {
+    public static String resource(String name) {
         try (InputStream in = Objects.requireNonNull(Page.class.getResourceAsStream(name))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);
         } catch (IOException e) {

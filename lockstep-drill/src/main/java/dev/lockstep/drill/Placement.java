@@ -9,8 +9,8 @@ import java.util.Set;
  * Which shard may have owned which slot at which time: the initial owners, and every move since. Shards are numbered from 0. In a
  * deployment of one shard, that shard always owns all slots. Thread-safe.
  */
-final class Placement {
-    static final int SLOTS = 16_384;
+public final class Placement {
+    public static final int SLOTS = 16_384;
 
     /**
      * The move of some slots to another shard.
@@ -18,8 +18,8 @@ final class Placement {
      * @param began before this the old owner has them for sure
      * @param ended from here on the new owner has them for sure; {@link Long#MAX_VALUE} while it is not over
      */
-    record Move(Set<Integer> slots, int from, int to, long began, long ended) {
-        Move {
+    public record Move(Set<Integer> slots, int from, int to, long began, long ended) {
+        public Move {
             slots = Set.copyOf(slots);
         }
     }
@@ -35,39 +35,39 @@ final class Placement {
     }
 
     /** The placement of a deployment that has one shard. */
-    static Placement single() {
+    public static Placement single() {
         return new Placement(new int[SLOTS], 1, List.of());
     }
 
     /** @param first the owner of each slot at the beginning */
-    static Placement of(int[] first, int shards) {
+    public static Placement of(int[] first, int shards) {
         return new Placement(first, shards, List.of());
     }
 
-    int shards() {
+    public int shards() {
         return shards;
     }
 
-    synchronized void begins(Move move) {
+    public synchronized void begins(Move move) {
         moves.add(move);
     }
 
     /** Records that a move has completed. */
-    synchronized void ends(Move move, long at) {
+    public synchronized void ends(Move move, long at) {
         moves.replaceAll(m -> m.equals(move) ? new Move(m.slots, m.from, m.to, m.began, at) : m);
     }
 
     /** A copy that later moves do not change. */
-    synchronized Placement snapshot() {
+    public synchronized Placement snapshot() {
         return new Placement(first, shards, moves);
     }
 
-    synchronized List<Move> moves() {
+    public synchronized List<Move> moves() {
         return List.copyOf(moves);
     }
 
     /** The slots whose last known owner is this shard, except those that are moving. */
-    synchronized BitSet ownedBy(int shard) {
+    public synchronized BitSet ownedBy(int shard) {
         BitSet owned = new BitSet(SLOTS);
         for (int slot = 0; slot < SLOTS; slot++) {
             if (mayHold(shard, slot, Long.MAX_VALUE, Long.MAX_VALUE)) {
@@ -79,7 +79,7 @@ final class Placement {
     }
 
     /** Whether the shard may have owned the slot at some moment of this time, both ends included. */
-    synchronized boolean mayHold(int shard, int slot, long from, long to) {
+    public synchronized boolean mayHold(int shard, int slot, long from, long to) {
         int owner = first[slot];
         long since = Long.MIN_VALUE;
         for (Move move : moves) {
@@ -95,7 +95,7 @@ final class Placement {
     }
 
     /** Whether no other shard can have owned the slot at any moment of this time. */
-    boolean surelyHolds(int shard, int slot, long from, long to) {
+    public boolean surelyHolds(int shard, int slot, long from, long to) {
         for (int other = 0; other < shards; other++) {
             if (other != shard && mayHold(other, slot, from, to)) {
                 return false;
@@ -105,7 +105,7 @@ final class Placement {
     }
 
     /** When the slot last arrived at this shard, among the moves that began by {@code until}; {@link Long#MIN_VALUE} if never. */
-    synchronized long arrival(int shard, int slot, long until) {
+    public synchronized long arrival(int shard, int slot, long until) {
         long arrival = Long.MIN_VALUE;
         for (Move move : moves) {
             if (move.to == shard && move.began <= until && move.slots.contains(slot)) {

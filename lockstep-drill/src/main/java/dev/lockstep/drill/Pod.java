@@ -24,7 +24,7 @@ import java.util.stream.Stream;
  * @param <P> the program
  * @param <S> the status that it reports for each of its parts
  */
-final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable {
+public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable {
     private static final Duration LONGEST_ORDER = Duration.ofMinutes(5);
 
     private final int number;
@@ -39,7 +39,7 @@ final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable {
      * @param program has a constructor without parameters
      * @param options for the JVM
      */
-    Pod(int number, Class<P> program, String... options) {
+    public Pod(int number, Class<P> program, String... options) {
         this.number = number;
         this.process = LocalProcess.start(folder -> command(program, folder, options));
         try {
@@ -93,13 +93,13 @@ final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable {
                 null, "Pod " + number + " has ended, or cannot be understood (" + cause + "). See its output above"));
     }
 
-    int number() {
+    public int number() {
         return number;
     }
 
     /** Does not wait, even if the pod is stopped. The result fails with an IllegalStateException if the order or the pod does. */
     @SuppressWarnings("unchecked")
-    synchronized <T> CompletableFuture<T> order(PodMain.Order<P, T> order) {
+    public synchronized <T> CompletableFuture<T> order(PodMain.Order<P, T> order) {
         CompletableFuture<PodMain.Reply> reply = new CompletableFuture<>();
         unanswered.add(reply);
         try {
@@ -117,7 +117,7 @@ final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable {
     }
 
     /** Waits for the result of an {@link #order}. */
-    static <T> T await(CompletableFuture<T> reply) throws InterruptedException {
+    public static <T> T await(CompletableFuture<T> reply) throws InterruptedException {
         try {
             return reply.get(LONGEST_ORDER.toSeconds(), TimeUnit.SECONDS);
         } catch (ExecutionException e) {
@@ -132,19 +132,19 @@ final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable {
      *
      * @throws IllegalStateException if it has ended
      */
-    List<S> status() {
+    public List<S> status() {
         if (ended.isDone()) {
             throw new IllegalStateException(ended.join().failure());
         }
         return status;
     }
 
-    LocalProcess process() {
+    public LocalProcess process() {
         return process;
     }
 
     /** Stops the process with SIGSTOP. Returns what lets it continue. */
-    Runnable stop() {
+    public Runnable stop() {
         process.pause();
         return process::resume;
     }

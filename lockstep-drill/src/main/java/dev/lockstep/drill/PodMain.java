@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.ObjectInputStream;
 import java.io.ObjectOutputStream;
 import java.io.Serializable;
+import java.lang.reflect.Constructor;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
@@ -16,16 +17,16 @@ import org.jspecify.annotations.Nullable;
  * The program of a {@link Pod}. It carries out the orders on its input one by one, and writes a reply to each and, ten times a second,
  * its status. It ends when its input does, which is when the drill's process ends.
  */
-final class PodMain<P extends PodMain.Program<?>> {
+public final class PodMain<P extends PodMain.Program<?>> {
 
     /** What runs in a pod. One thread gives it orders. */
-    interface Program<S> {
+    public interface Program<S> {
         /** The status of each connected part. Another thread calls this. */
         List<S> status() throws Exception;
     }
 
     /** Work for the program in a pod. */
-    interface Order<P, T> extends Serializable {
+    public interface Order<P, T> extends Serializable {
         T carryOut(P program) throws Exception;
     }
 
@@ -48,11 +49,9 @@ final class PodMain<P extends PodMain.Program<?>> {
     public static void main(String... arguments) throws IOException, ReflectiveOperationException {
         ObjectOutputStream output = new ObjectOutputStream(new BufferedOutputStream(System.out));
         System.setOut(System.err); // logs must not get between the replies
-        Program<?> program = Class.forName(arguments[0])
-                .asSubclass(Program.class)
-                .getDeclaredConstructor()
-                .newInstance();
-        new PodMain<>(program, output).serve();
+        Constructor<?> program = Class.forName(arguments[0]).getDeclaredConstructor();
+        program.setAccessible(true); // each drill hides its program in its own package
+        new PodMain<>((Program<?>) program.newInstance(), output).serve();
     }
 
     @SuppressWarnings("unchecked")

@@ -7,15 +7,15 @@ package dev.lockstep.drill;
  * @param after the first time at which it was known to be that primary
  * @param over from when the old primary took no more writes for the old history
  */
-record PrimaryChange(int shard, long before, long after, String from, String to, long over) {
+public record PrimaryChange(int shard, long before, long after, String from, String to, long over) {
 
     /** A change whose old primary is not known to have stepped down. */
-    PrimaryChange(int shard, long before, long after, String from, String to) {
+    public PrimaryChange(int shard, long before, long after, String from, String to) {
         this(shard, before, after, from, to, Long.MAX_VALUE);
     }
 
     /** The same, once the old primary was seen as a replica, or as the primary of a newer history. */
-    PrimaryChange overAt(long at) {
+    public PrimaryChange overAt(long at) {
         return new PrimaryChange(shard, before, after, from, to, Math.min(over, at));
     }
 }

@@ -18,8 +18,8 @@ import java.util.stream.Stream;
  * for more than two seconds from then until the next fault. A fault of Redis or of a pod may hold up only writers with a cache,
  * so their two seconds begin when it is over.
  */
-final class RecoveryChecker {
-    static final long ALLOWED = 2_000_000_000;
+public final class RecoveryChecker {
+    public static final long ALLOWED = 2_000_000_000;
     static final int TRANSACTIONS = 2;
 
     /** A stretch of time; it ends at {@link CacheHistory#NEVER} if the drill ended first. */

@@ -21,10 +21,10 @@ import org.jspecify.annotations.Nullable;
  *
  * @param length of the whole drill, from the first call to the last
  */
-record Schedule(List<Step> steps, Duration length) {
+public record Schedule(List<Step> steps, Duration length) {
 
     /** One fault and the earliest time at which it begins, from the first call. */
-    record Step(Duration at, Fault fault) {}
+    public record Step(Duration at, Fault fault) {}
 
     private static final long SHORTEST_PAUSE_MILLIS = 1_000;
 
@@ -35,7 +35,7 @@ record Schedule(List<Step> steps, Duration length) {
             FaultKind.KILL_SENTINEL,
             FaultKind.PAUSE_SENTINEL);
 
-    Schedule {
+    public Schedule {
         steps = strikingOneSentinel(
                 steps.stream().sorted(Comparator.comparing(Step::at)).toList());
     }
@@ -59,14 +59,14 @@ record Schedule(List<Step> steps, Duration length) {
     }
 
     /** The schedule of the client's drill. */
-    static Schedule of(DrillSettings settings) {
+    public static Schedule of(DrillSettings settings) {
         return settings.isStory()
                 ? story(settings.topology())
                 : random(settings.topology(), settings.seed(), settings.duration(), settings.faults());
     }
 
     /** The same faults, each so much later. */
-    Schedule delayedBy(Duration delay) {
+    public Schedule delayedBy(Duration delay) {
         return new Schedule(
                 steps.stream()
                         .map(step -> new Step(step.at().plus(delay), step.fault()))
@@ -74,12 +74,12 @@ record Schedule(List<Step> steps, Duration length) {
                 length.plus(delay));
     }
 
-    boolean pausesApplication() {
+    public boolean pausesApplication() {
         return steps.stream().anyMatch(step -> step.fault().kind() == FaultKind.PAUSE_APP);
     }
 
     /** How many shards are drilled. */
-    static int shards(DrillSettings.Topology topology) {
+    public static int shards(DrillSettings.Topology topology) {
         return topology == DrillSettings.Topology.CLUSTER ? 3 : 1;
     }
 
@@ -87,7 +87,7 @@ record Schedule(List<Step> steps, Duration length) {
      * The default drill: write and read everywhere; a replica dies and returns; a new
      * replica joins; in a cluster slots move; a primary is killed; the old primary returns as a replica.
      */
-    static Schedule story(DrillSettings.Topology topology) {
+    public static Schedule story(DrillSettings.Topology topology) {
         if (topology == DrillSettings.Topology.CLUSTER) {
             return new Schedule(
                     List.of(
@@ -193,7 +193,8 @@ record Schedule(List<Step> steps, Duration length) {
      * A schedule for caches, which must not serve what a failover brings back. The first fault and every second one after it lose
      * writes, if that is among the kinds. 20 s have at least two faults.
      */
-    static Schedule losingWrites(DrillSettings.Topology topology, long seed, Duration length, Set<FaultKind> kinds) {
+    public static Schedule losingWrites(
+            DrillSettings.Topology topology, long seed, Duration length, Set<FaultKind> kinds) {
         SplittableRandom random = new SplittableRandom(seed);
         List<FaultKind> choice = kinds.stream().sorted().toList();
         List<Step> steps = new ArrayList<>();

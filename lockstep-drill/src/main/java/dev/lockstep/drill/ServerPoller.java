@@ -20,7 +20,7 @@ import java.util.stream.Collectors;
  * the primary, or every cluster node for its view of the others. Each server has its own thread, so that a frozen server delays no
  * other poll. The polls bypass the proxies, so that link faults do not affect them.
  */
-final class ServerPoller implements AutoCloseable {
+public final class ServerPoller implements AutoCloseable {
     private static final long PERIOD_NANOS = 50_000_000;
     private static final long SILENT_NANOS = 400_000_000;
 
@@ -39,14 +39,14 @@ final class ServerPoller implements AutoCloseable {
     private final Map<String, Thread> threads = new HashMap<>();
     private volatile boolean closed;
 
-    ServerPoller(LocalDeployment deployment, ObservedShards observed, LongSupplier clock) {
+    public ServerPoller(LocalDeployment deployment, ObservedShards observed, LongSupplier clock) {
         this.deployment = deployment;
         this.observed = observed;
         this.clock = clock;
     }
 
     /** Call this regularly. It starts polling new nodes, and notices silent ones. Polling of a removed node ends by itself. */
-    synchronized void tick() {
+    public synchronized void tick() {
         deployment.dataNodes().forEach(node -> start(node.name(), () -> pollRole(node)));
         if (observed.count() > 1) {
             deployment.dataNodes().forEach(node -> start(node.name() + "-gossip", () -> pollGossip(node)));
@@ -157,7 +157,7 @@ final class ServerPoller implements AutoCloseable {
      * Whether one primary leads all data nodes of each shard, and all observers agree. Every Sentinel must name that primary and see a
      * replica that it could promote. Every cluster node must serve, reach all others, and name the same slot owners.
      */
-    boolean isWhole() {
+    public boolean isWhole() {
         Map<String, Integer> ports = ports();
         if (!observed.isWhole(ports)) {
             return false;

@@ -12,9 +12,9 @@ import java.util.concurrent.locks.LockSupport;
  * Moves slots with the workload's keys from one shard of a cluster to another. If a node dies meanwhile, the move continues with the
  * current primaries of the two shards.
  */
-final class SlotMover {
+public final class SlotMover {
     /** The neighbours of each slot with keys move too, so that a few hundred slots move. */
-    static final int AROUND = 8;
+    public static final int AROUND = 8;
 
     private static final int MOST = 300;
 

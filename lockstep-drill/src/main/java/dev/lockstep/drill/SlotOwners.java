@@ -10,12 +10,12 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Asks the servers which node owns which slot, in a cluster with {@code CLUSTER SLOTS}. */
-final class SlotOwners {
+public final class SlotOwners {
 
     private SlotOwners() {}
 
     /** Numbers the shards by their current primaries, at the start of a drill. */
-    static Placement number(LocalDeployment deployment, ObservedShards observed) {
+    public static Placement number(LocalDeployment deployment, ObservedShards observed) {
         if (observed.count() == 1) {
             return Placement.single();
         }
@@ -36,7 +36,7 @@ final class SlotOwners {
     }
 
     /** Finds the server that holds a slot now; null if none does. */
-    static IntFunction<@Nullable LocalServer> holders(LocalDeployment deployment, int shards) {
+    public static IntFunction<@Nullable LocalServer> holders(LocalDeployment deployment, int shards) {
         LocalServer primary = deployment.primary();
         if (shards == 1) {
             return slot -> primary;
@@ -63,7 +63,7 @@ final class SlotOwners {
     }
 
     /** The port of each slot's owner as one node sees it; 0 for a slot without an owner. */
-    static int[] ports(LocalServer node) {
+    public static int[] ports(LocalServer node) {
         int[] ports = new int[Placement.SLOTS];
         if (node.command("CLUSTER", "SLOTS") instanceof List<?> ranges) {
             for (Object range : ranges) {

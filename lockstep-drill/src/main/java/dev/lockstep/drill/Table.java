@@ -12,10 +12,10 @@ import java.util.function.ToLongFunction;
  *
  * @param <T> the result that a column shows
  */
-final class Table<T> {
+public final class Table<T> {
 
     /** The cell of a promise that was not made. */
-    static final String NOT_JUDGED = "not judged";
+    public static final String NOT_JUDGED = "not judged";
 
     /** @param meaning what a page says below the title; empty if the title is enough */
     private record Line(Row row, String meaning) {}
@@ -24,7 +24,7 @@ final class Table<T> {
     private final Function<T, String> name;
     private final List<Line> lines = new ArrayList<>();
 
-    Table(List<T> columns, Function<T, String> name, Function<T, Verdict> verdict) {
+    public Table(List<T> columns, Function<T, String> name, Function<T, Verdict> verdict) {
         this.columns = columns;
         this.name = name;
         Function<T, Verdict.Kind> kind = verdict.andThen(Verdict::kind);
@@ -32,26 +32,26 @@ final class Table<T> {
     }
 
     /** Adds a row that counts for the verdict. */
-    void finding(String title, String meaning, Function<T, String> cell, Predicate<T> isBad) {
+    public void finding(String title, String meaning, Function<T, String> cell, Predicate<T> isBad) {
         lines.add(new Line(
                 new Row(title, cells(cell), columns.stream().map(isBad::test).toList()), meaning));
     }
 
     /** Adds a row that was only measured. Spaces before the title indent it. */
-    void figure(String title, Function<T, String> cell) {
+    public void figure(String title, Function<T, String> cell) {
         figure(title, "", cell);
     }
 
-    void figure(String title, String meaning, Function<T, String> cell) {
+    public void figure(String title, String meaning, Function<T, String> cell) {
         finding(title, meaning, cell, column -> false);
     }
 
     /** As {@link #figure}, for a number. */
-    void count(String title, ToLongFunction<T> count) {
+    public void count(String title, ToLongFunction<T> count) {
         count(title, "", count);
     }
 
-    void count(String title, String meaning, ToLongFunction<T> count) {
+    public void count(String title, String meaning, ToLongFunction<T> count) {
         figure(title, meaning, column -> Words.number(count.applyAsLong(column)));
     }
 
@@ -63,12 +63,12 @@ final class Table<T> {
         return columns.stream().map(cell).toList();
     }
 
-    List<Row> rows() {
+    public List<Row> rows() {
         return lines.stream().map(Line::row).toList();
     }
 
     /** The rows as text of a fixed width, below the names of their columns. */
-    String text() {
+    public String text() {
         List<List<String>> grid = new ArrayList<>();
         List<String> head = new ArrayList<>(List.of(""));
         head.addAll(names());
@@ -95,7 +95,7 @@ final class Table<T> {
         return grid.stream().mapToInt(line -> line.get(column).length()).max().orElse(0);
     }
 
-    String html() {
+    public String html() {
         Markup html = new Markup();
         html.add("<tr><th></th>");
         names().forEach(column -> html.add("<th>%s</th>", column));

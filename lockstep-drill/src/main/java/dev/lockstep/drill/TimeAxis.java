@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /** The time axis of a drill's pictures, and what they draw along it. */
-final class TimeAxis {
+public final class TimeAxis {
     static final double WIDTH = 1120;
     static final double LEFT = 112;
     static final double RIGHT = 1108;
@@ -23,7 +23,7 @@ final class TimeAxis {
     }
 
     /** An axis with other left and right ends. */
-    TimeAxis(Markup svg, long length, double bottom, double left, double right) {
+    public TimeAxis(Markup svg, long length, double bottom, double left, double right) {
         this.svg = svg;
         this.length = length;
         this.bottom = bottom;
@@ -32,7 +32,7 @@ final class TimeAxis {
     }
 
     /** The x coordinate of a moment. */
-    double x(long nanos) {
+    public double x(long nanos) {
         return left + Math.max(0, Math.min(1, (double) nanos / length)) * (right - left);
     }
 
@@ -48,7 +48,7 @@ final class TimeAxis {
     }
 
     /** The seconds that get a label. */
-    List<Integer> seconds() {
+    public List<Integer> seconds() {
         double last = length / 1e9;
         int step = last <= 20 ? 2 : last <= 60 ? 5 : last <= 180 ? 15 : 60;
         return IntStream.iterate(0, second -> second <= last, second -> second + step)

@@ -5,7 +5,7 @@ import java.util.Locale;
 import java.util.stream.Collectors;
 
 /** The timeline of a drill as one SVG: the faults, each node's states, and the calls of each client or cache. */
-final class TimelinePicture {
+public final class TimelinePicture {
     private static final double LANES = 40;
     private static final double BANDS = 30;
     private static final double LANE = 24;
@@ -36,14 +36,14 @@ final class TimelinePicture {
         this.axis = new TimeAxis(svg, length, bottom);
     }
 
-    static String of(DrillResult result) {
+    public static String of(DrillResult result) {
         List<Chart> charts = result.clients().stream()
                 .map(client -> new Chart(client.name(), client.verdict().kind(), client.throughput()))
                 .toList();
         return new TimelinePicture(result.faults(), result.nodes(), charts, result.lengthNanos()).draw();
     }
 
-    static String of(DatabaseResult result) {
+    public static String of(DatabaseResult result) {
         List<Chart> charts = result.caches().stream()
                 .map(cache -> new Chart(cache.name(), cache.verdict().kind(), cache.throughput()))
                 .toList();

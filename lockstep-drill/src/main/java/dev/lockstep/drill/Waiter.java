@@ -12,12 +12,12 @@ import java.util.function.LongSupplier;
  *
  * @param clock nanoseconds since some moment
  */
-record Waiter(LongSupplier clock) {
+public record Waiter(LongSupplier clock) {
 
     private static final long LOOK_MILLIS = 20;
 
     /** Returns whether the condition became true in time. A check that throws counts as false. */
-    boolean holdsWithin(BooleanSupplier condition, Duration bound) throws InterruptedException {
+    public boolean holdsWithin(BooleanSupplier condition, Duration bound) throws InterruptedException {
         long until = clock.getAsLong() + bound.toNanos();
         while (!holdsNow(condition)) {
             if (clock.getAsLong() >= until) {
@@ -29,14 +29,14 @@ record Waiter(LongSupplier clock) {
     }
 
     /** @throws IllegalStateException if the condition does not become true in time; the message includes {@code what} */
-    void await(BooleanSupplier condition, Duration bound, String what) throws InterruptedException {
+    public void await(BooleanSupplier condition, Duration bound, String what) throws InterruptedException {
         if (!holdsWithin(condition, bound)) {
             throw new IllegalStateException("Not within " + Words.duration(bound) + ": " + what);
         }
     }
 
     /** Waits for the result, and throws a runtime exception of the task unwrapped. */
-    static <T> T join(CompletableFuture<T> task) {
+    public static <T> T join(CompletableFuture<T> task) {
         try {
             return task.join();
         } catch (CompletionException e) {

@@ -4,12 +4,12 @@ import dev.lockstep.drill.CopyResult.Sample;
 import java.util.List;
 
 /** Finds how fast the source of a copy drill took writes. */
-final class WriteRate {
+public final class WriteRate {
 
     private WriteRate() {}
 
     /** How many writes the source acknowledged per second, between the copier's first report and the last write. */
-    static long perSecond(List<Sample> samples, long lengthNanos) {
+    public static long perSecond(List<Sample> samples, long lengthNanos) {
         List<Sample> during =
                 samples.stream().filter(one -> one.atNanos() <= lengthNanos).toList();
         if (during.size() < 2) {

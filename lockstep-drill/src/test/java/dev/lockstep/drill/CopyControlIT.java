@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 class CopyControlIT {
 
     private static CopySide side(String name) {
-        return CopySide.start(name, STANDALONE, false, DrillIT.serverBin());
+        return CopySide.start(name, STANDALONE, false, DrillFixtures.serverBin());
     }
 
     private static void write(LocalServer server, String... commands) {
@@ -92,7 +92,7 @@ class CopyControlIT {
                 .withFaults(EnumSet.of(fault))
                 .withDuration(Duration.ofSeconds(10))
                 .withKeys(1_000)
-                .withServerBin(DrillIT.serverBin());
+                .withServerBin(DrillFixtures.serverBin());
     }
 
     /** A copier that does take away what an empty source does not have. */

@@ -81,7 +81,7 @@ class CopyPlanTest {
         }
         assertThat(sources).containsExactlyInAnyOrder(CopyDrillSettings.Kind.values());
         assertThat(targets).containsExactlyInAnyOrder(CopyDrillSettings.Kind.values());
-        assertThat(faults).containsExactlyInAnyOrderElementsOf(CopyFault.usual());
+        assertThat(faults).containsExactlyInAnyOrderElementsOf(CopyFault.parse("usual"));
     }
 
     @Test
@@ -125,7 +125,7 @@ class CopyPlanTest {
     void exchangesASourceForAnyToWhichTheRestCanBeDone() {
         Set<CopyDrillSettings.Kind> others = new HashSet<>();
         for (long seed = 0; seed < 200; seed++) {
-            CopyPlan plan = CopyPlan.of(CopyDrillSettings.random(seed).withFaults(CopyFault.all()));
+            CopyPlan plan = CopyPlan.of(CopyDrillSettings.random(seed).withFaults(CopyFault.parse("all")));
             for (int i = 0; i < plan.strikes().size(); i++) {
                 Strike strike = plan.strikes().get(i);
                 if (strike.fault() == CopyFault.EXCHANGE_SOURCE) {
@@ -141,9 +141,13 @@ class CopyPlanTest {
 
     @Test
     void theUsualFaultsCanBeNamedTogether() {
-        assertThat(CopyFault.parse("usual")).isEqualTo(CopyFault.usual());
-        assertThat(CopyFault.parse("usual, empty-source,exchange-source")).isEqualTo(CopyFault.all());
-        assertThat(CopyFault.parse("all")).isEqualTo(CopyFault.all());
+        Set<CopyFault> usual = CopyDrillSettings.random(1).faults();
+        assertThat(CopyFault.parse("usual")).isEqualTo(usual);
+        assertThat(CopyFault.parse("usual, empty-source,exchange-source"))
+                .hasSize(usual.size() + 2)
+                .containsAll(usual)
+                .contains(CopyFault.EMPTY_SOURCE, CopyFault.EXCHANGE_SOURCE)
+                .isSubsetOf(CopyFault.parse("all"));
     }
 
     @Test

@@ -24,7 +24,7 @@ class DatabaseDrillIT {
         return DatabaseDrillSettings.random(DrillSettings.Topology.SENTINEL, 3)
                 .withDuration(Duration.ofSeconds(10))
                 .withFaults(EnumSet.of(FaultKind.LOSE_WRITES))
-                .withServerBin(DrillIT.serverBin());
+                .withServerBin(DrillFixtures.serverBin());
     }
 
     @Test

@@ -1,20 +1,16 @@
 package dev.lockstep.drill;
 
+import static dev.lockstep.drill.DrillFixtures.settings;
 import static dev.lockstep.drill.DrillSettings.Topology.CLUSTER;
 import static dev.lockstep.drill.DrillSettings.Topology.ENDPOINT;
 import static dev.lockstep.drill.DrillSettings.Topology.SENTINEL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
 
-import dev.lockstep.local.LocalDeployment;
-import dev.lockstep.local.LocalRedis;
 import dev.lockstep.topology.Promise;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
-import java.util.EnumSet;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -24,26 +20,6 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 @Tag("long")
 class DrillIT {
-
-    /** The server that the build names; null for the one that comes along. */
-    static @Nullable Path serverBin() {
-        String binary = System.getProperty("lockstep.server-bin", "");
-        return binary.isEmpty() ? null : Path.of(binary);
-    }
-
-    /** Started on the server that the tests run on. */
-    static LocalDeployment started(LocalRedis plan) {
-        Path binary = serverBin();
-        return (binary == null ? plan : plan.serverBin(binary)).start();
-    }
-
-    static DrillSettings settings(DrillSettings.Topology topology, long seed, int seconds, FaultKind... faults) {
-        return DrillSettings.random(topology, seed)
-                .withDuration(Duration.ofSeconds(seconds))
-                .withFaults(EnumSet.copyOf(List.of(faults)))
-                .withLoad(new DrillSettings.Load(16, 800, Duration.ofSeconds(5)))
-                .withServerBin(serverBin());
-    }
 
     static List<Arguments> drills() {
         return List.of(

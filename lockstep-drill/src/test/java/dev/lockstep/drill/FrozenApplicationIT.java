@@ -27,7 +27,8 @@ class FrozenApplicationIT {
     private static DrillSettings pausedAroundAFailover(DrillSettings.Topology topology) {
         List<FaultKind> wanted = List.of(FaultKind.PAUSE_APP, FaultKind.LOSE_WRITES);
         return LongStream.range(1, 1_000)
-                .mapToObj(seed -> DrillIT.settings(topology, seed, 11, FaultKind.LOSE_WRITES, FaultKind.PAUSE_APP))
+                .mapToObj(
+                        seed -> DrillFixtures.settings(topology, seed, 11, FaultKind.LOSE_WRITES, FaultKind.PAUSE_APP))
                 .filter(settings -> Schedule.of(settings).steps().stream()
                         .map(step -> step.fault().kind())
                         .toList()

@@ -38,7 +38,7 @@ class GuardIT {
     @BeforeEach
     void findTheClient() throws IOException {
         try {
-            Files.createSymbolicLink(folder.resolve("redis-cli"), Guard.cli(DrillIT.serverBin()));
+            Files.createSymbolicLink(folder.resolve("redis-cli"), Guard.cli(DrillFixtures.serverBin()));
         } catch (IllegalArgumentException e) {
             abort("there is no redis-cli");
         }
@@ -46,7 +46,7 @@ class GuardIT {
 
     @Test
     void holdsAnEmptyPrimaryBackUntilItsReplicaIsPromoted() throws Exception {
-        try (LocalDeployment redis = DrillIT.started(pair())) {
+        try (LocalDeployment redis = DrillFixtures.started(pair())) {
             LocalServer primary = redis.primary();
             LocalServer replica = redis.replicas().get(0);
             String options = "--wait 0 " + among(primary, replica);
@@ -66,7 +66,7 @@ class GuardIT {
 
     @Test
     void doesNotTakeASilentOrRefusingReplicaForAnEmptyOne() throws Exception {
-        try (LocalDeployment redis = DrillIT.started(pair())) {
+        try (LocalDeployment redis = DrillFixtures.started(pair())) {
             LocalServer replica = redis.replicas().get(0);
             String options = "--wait 0 " + among(redis.primary(), replica);
             writeAndKill(redis.primary(), replica);
@@ -83,7 +83,7 @@ class GuardIT {
 
     @Test
     void startsWhenAllOthersAreEmpty() throws Exception {
-        try (LocalDeployment redis = DrillIT.started(pair())) {
+        try (LocalDeployment redis = DrillFixtures.started(pair())) {
             String options =
                     "--wait 30 " + among(redis.primary(), redis.replicas().get(0));
             redis.primary().kill();
@@ -94,7 +94,7 @@ class GuardIT {
 
     @Test
     void trustsOnlyALogThatHasKeys() throws Exception {
-        try (LocalDeployment redis = DrillIT.started(pair())) {
+        try (LocalDeployment redis = DrillFixtures.started(pair())) {
             LocalServer primary = redis.primary();
             LocalServer replica = redis.replicas().get(0);
             Path dir = primary.directory();
@@ -130,7 +130,7 @@ class GuardIT {
                 .password("other")
                 .sentinelPassword("watch")
                 .config("user", "guard on >look +info");
-        try (LocalDeployment redis = DrillIT.started(plan)) {
+        try (LocalDeployment redis = DrillFixtures.started(plan)) {
             LocalServer primary = redis.primary();
             LocalServer replica = redis.replicas().get(0);
             String options = "--wait 60 --user guard --name mymaster --self localhost:" + primary.port();
@@ -153,7 +153,7 @@ class GuardIT {
 
     @Test
     void speaksTls() throws Exception {
-        try (LocalDeployment redis = DrillIT.started(pair().tls(true))) {
+        try (LocalDeployment redis = DrillFixtures.started(pair().tls(true))) {
             LocalServer replica = redis.replicas().get(0);
             String options = "--wait 0 " + among(redis.primary(), replica);
             Path ca = redis.caFile();
@@ -173,7 +173,7 @@ class GuardIT {
 
     @Test
     void waitsForAnElectionInACluster() throws Exception {
-        try (LocalDeployment redis = DrillIT.started(LocalRedis.cluster().password(SECRET))) {
+        try (LocalDeployment redis = DrillFixtures.started(LocalRedis.cluster().password(SECRET))) {
             LocalServer primary = redis.primary(SlotHash.getSlot("key"));
             LocalServer replica = redis.replicas(primary).get(0);
             writeAndKill(primary, replica);
@@ -183,7 +183,7 @@ class GuardIT {
 
     @Test
     void printsHowToPromoteInAClusterWithoutAMajority() throws Exception {
-        try (LocalDeployment redis = DrillIT.started(LocalRedis.cluster().password(SECRET))) {
+        try (LocalDeployment redis = DrillFixtures.started(LocalRedis.cluster().password(SECRET))) {
             LocalServer primary = redis.primary(SlotHash.getSlot("key"));
             LocalServer replica = redis.replicas(primary).get(0);
             List<LocalServer> primaries = redis.primaries();
@@ -211,7 +211,7 @@ class GuardIT {
                 .config("rdbcompression", "no")
                 .config("key-load-delay", "100000")
                 .config("loading-process-events-interval-bytes", "1024");
-        try (LocalDeployment redis = DrillIT.started(plan)) {
+        try (LocalDeployment redis = DrillFixtures.started(plan)) {
             LocalServer primary = redis.primary(SlotHash.getSlot("key"));
             LocalServer replica = redis.replicas(primary).get(0);
             String options = "--wait 0 --self " + address(primary) + " --cluster "
@@ -238,7 +238,7 @@ class GuardIT {
 
     @Test
     void followsNeitherOfTwoPrimariesWithData() throws Exception {
-        try (LocalDeployment redis = DrillIT.started(pair().replicas(2))) {
+        try (LocalDeployment redis = DrillFixtures.started(pair().replicas(2))) {
             LocalServer primary = redis.primary();
             List<LocalServer> replicas = redis.replicas();
             String options = "--wait 0 " + among(primary, replicas.get(0)) + " --peer " + address(replicas.get(1));

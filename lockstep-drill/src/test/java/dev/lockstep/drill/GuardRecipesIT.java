@@ -50,7 +50,7 @@ class GuardRecipesIT {
 
     @BeforeEach
     void standInForTheImage() throws IOException {
-        Path server = requireNonNull(DrillIT.serverBin(), "name a server with -Dlockstep.server-bin");
+        Path server = requireNonNull(DrillFixtures.serverBin(), "name a server with -Dlockstep.server-bin");
         shell().install("redis-cli", "#!/bin/sh\nexec '" + Guard.cli(server) + "' \"$@\"\n");
         shell().install("redis-server", "#!/bin/sh\nexec '" + server + "' \"$@\" --bind \"$SELF\"\n");
         shell().install("docker-entrypoint.sh", "#!/bin/sh\nexec \"$@\"\n");

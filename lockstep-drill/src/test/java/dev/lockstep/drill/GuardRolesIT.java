@@ -47,7 +47,7 @@ class GuardRolesIT {
 
     @Test
     void afterAFailoverOnlyTheServerThatTheSentinelsNameStarts() throws Exception {
-        try (LocalDeployment redis = DrillIT.started(LocalRedis.sentinel().replicas(1))) {
+        try (LocalDeployment redis = DrillFixtures.started(LocalRedis.sentinel().replicas(1))) {
             LocalServer former = redis.primary();
             LocalServer promoted = redis.replicas().get(0);
             List<LocalServer> sentinels = redis.sentinels();
@@ -94,7 +94,7 @@ class GuardRolesIT {
 
     @Test
     void sentinelsThatHaveLostTheirFilesVouchForNobody() throws Exception {
-        try (LocalDeployment redis = DrillIT.started(LocalRedis.sentinel().replicas(1))) {
+        try (LocalDeployment redis = DrillFixtures.started(LocalRedis.sentinel().replicas(1))) {
             LocalServer primary = redis.primary();
             LocalServer replica = redis.replicas().get(0);
             LocalServer sentinel = redis.sentinels().get(0);
@@ -122,7 +122,8 @@ class GuardRolesIT {
 
     @Test
     void aWriteDoesNotMakeAnEmptyPrimaryTheNewerOne() throws Exception {
-        try (LocalDeployment redis = DrillIT.started(LocalRedis.standalone().replicas(1))) {
+        try (LocalDeployment redis =
+                DrillFixtures.started(LocalRedis.standalone().replicas(1))) {
             LocalServer primary = redis.primary();
             LocalServer replica = redis.replicas().get(0);
             write(primary, replica);
@@ -139,7 +140,8 @@ class GuardRolesIT {
 
     @Test
     void withoutSentinelsOnlyItsConfigurationMakesAServerFollowARestartedPrimary() throws Exception {
-        try (LocalDeployment redis = DrillIT.started(LocalRedis.standalone().replicas(1))) {
+        try (LocalDeployment redis =
+                DrillFixtures.started(LocalRedis.standalone().replicas(1))) {
             LocalServer primary = redis.primary();
             LocalServer replica = redis.replicas().get(0);
             write(primary, replica);
@@ -159,7 +161,8 @@ class GuardRolesIT {
 
     @Test
     void aPrimaryWhoseReplicasAllAnswerNeedsNoSentinel() throws Exception {
-        try (LocalDeployment redis = DrillIT.started(LocalRedis.standalone().replicas(1))) {
+        try (LocalDeployment redis =
+                DrillFixtures.started(LocalRedis.standalone().replicas(1))) {
             LocalServer primary = redis.primary();
             LocalServer replica = redis.replicas().get(0);
             write(primary, replica);
@@ -200,7 +203,8 @@ class GuardRolesIT {
     void aCommandThatWouldDropTheDecisionIsRefused() throws Exception {
         shell().install("drops.sh", "#!/bin/sh\n# no \"$@\"\nexec redis-server\n");
         shell().install("passes.sh", "#!/bin/sh\nexec \"$@\"\n");
-        try (LocalDeployment redis = DrillIT.started(LocalRedis.standalone().replicas(1))) {
+        try (LocalDeployment redis =
+                DrillFixtures.started(LocalRedis.standalone().replicas(1))) {
             LocalServer primary = redis.primary();
             LocalServer replica = redis.replicas().get(0);
             replica.kill();

@@ -19,10 +19,10 @@ class KeywiseControlIT {
     @Test
     void aHalfWrittenValueFailsTheDrillThoughItIsGoneAtTheEnd() throws InterruptedException {
         CopyDrillSettings settings =
-                CopyDrillSettings.random(4).withoutPsync(Changes.TRACKING).withServerBin(DrillIT.serverBin());
+                CopyDrillSettings.random(4).withoutPsync(Changes.TRACKING).withServerBin(DrillFixtures.serverBin());
         Waiter waiter = new Waiter(System::nanoTime);
         try (CopySource source = new CopySource(CopyPlan.of(settings), settings, waiter);
-                CopySide target = CopySide.start("target", Kind.STANDALONE, false, DrillIT.serverBin())) {
+                CopySide target = CopySide.start("target", Kind.STANDALONE, false, DrillFixtures.serverBin())) {
             Witnesses knownValues = Objects.requireNonNull(source.knownValues());
             LocalServer server = target.deployment().primary();
             knownValues.next();
@@ -46,7 +46,7 @@ class KeywiseControlIT {
 
     @Test
     void theComparisonTellsDatabasesApart() {
-        try (CopySide side = CopySide.start("source", Kind.STANDALONE, false, DrillIT.serverBin())) {
+        try (CopySide side = CopySide.start("source", Kind.STANDALONE, false, DrillFixtures.serverBin())) {
             LocalServer server = side.deployment().primary();
             server.command("SET", "key", "value");
             server.command("COPY", "key", "key", "DB", "1");

@@ -9,14 +9,14 @@ import java.util.Map;
 import java.util.SplittableRandom;
 
 /** The result of a drill that never took place: the story, with a good client and one that reads any replica. */
-final class MadeUpDrill {
+public final class MadeUpDrill {
     private static final long SECOND = 1_000_000_000;
     private static final long LENGTH = 45 * SECOND;
     private static final long KILL = 20 * SECOND;
 
     private MadeUpDrill() {}
 
-    static DrillResult story() {
+    public static DrillResult story() {
         DrillSettings settings = DrillSettings.story(SENTINEL);
         List<FaultWindow> faults = List.of(
                 new FaultWindow(FaultKind.KILL_REPLICA, "node-2", 0, 3 * SECOND, 8 * SECOND, 9 * SECOND),

@@ -54,7 +54,7 @@ class NegativeControlIT {
 
     private static LocalDeployment servers(DrillSettings.Topology topology) {
         LocalRedis plan = topology == CLUSTER ? LocalRedis.cluster() : LocalRedis.sentinel();
-        return DrillIT.started(plan.password("drill").links(true));
+        return DrillFixtures.started(plan.password("drill").links(true));
     }
 
     private static int count(ClientResult client, Anomaly anomaly) {
@@ -91,7 +91,7 @@ class NegativeControlIT {
     /** Lettuce keeps to one of them, and which one is not for us to say. */
     private static long seedThatCutsBothReplicas() {
         long seed = 1;
-        while (Schedule.of(DrillIT.settings(SENTINEL, seed, SECONDS_OF_LOAD, FaultKind.CUT_PRIMARY_REPLICA))
+        while (Schedule.of(DrillFixtures.settings(SENTINEL, seed, SECONDS_OF_LOAD, FaultKind.CUT_PRIMARY_REPLICA))
                         .steps()
                         .stream()
                         .map(step -> step.fault().pick() % 2)
@@ -106,7 +106,7 @@ class NegativeControlIT {
     private static ClientResult drilled(
             DrillSettings.Topology topology, Subject.Connector client, long timeoutMillis, long seed, FaultKind fault)
             throws InterruptedException {
-        DrillSettings settings = DrillIT.settings(topology, seed, SECONDS_OF_LOAD, fault)
+        DrillSettings settings = DrillFixtures.settings(topology, seed, SECONDS_OF_LOAD, fault)
                 .withLoad(new DrillSettings.Load(16, 800, Duration.ofMillis(timeoutMillis)));
         DrillResult result = ClientExecution.run(settings, List.of(client), new DrillListener() {});
         assertThat(result.faults()).isNotEmpty();

@@ -46,11 +46,6 @@ class ReportTest {
     }
 
     @Test
-    void escapesWhatIsNotMarkup() {
-        assertThat(Markup.escaped("<a href=\"x\">&")).isEqualTo("&lt;a href=&quot;x&quot;&gt;&amp;");
-    }
-
-    @Test
     void isWrittenToAFile(@TempDir Path folder) throws Exception {
         Path file = folder.resolve("report.html");
 

@@ -5,15 +5,15 @@ import java.util.function.LongFunction;
 import java.util.stream.LongStream;
 
 /** Schedules as text, for the tests that pin them. */
-final class ScheduleText {
+public final class ScheduleText {
 
-    static final String WHY_PINNED =
+    public static final String WHY_PINNED =
             "Reports repeat a drill by its seed, so leave a new fault out of the default faults";
 
     private ScheduleText() {}
 
     /** Each fault as KIND@BEGIN+LENGTH/DELAY#PICK, in milliseconds. */
-    static List<String> of(Schedule schedule) {
+    public static List<String> of(Schedule schedule) {
         return schedule.steps().stream()
                 .map(step -> step.fault().kind().id() + "@" + step.at().toMillis() + "+"
                         + step.fault().lasting().toMillis() + "/"
@@ -22,7 +22,7 @@ final class ScheduleText {
     }
 
     /** A checksum of what the seeds from 1 to 300 do. */
-    static int checksum(LongFunction<List<String>> ofSeed) {
+    public static int checksum(LongFunction<List<String>> ofSeed) {
         return LongStream.rangeClosed(1, 300).mapToObj(ofSeed).toList().hashCode();
     }
 }

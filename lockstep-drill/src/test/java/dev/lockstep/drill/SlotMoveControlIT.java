@@ -37,7 +37,7 @@ class SlotMoveControlIT {
 
     @Test
     void findsAClientThatKeepsTheOldShardsTokenWhenASlotHasMoved() {
-        try (LocalDeployment redis = DrillIT.started(LocalRedis.cluster().password("drill"))) {
+        try (LocalDeployment redis = DrillFixtures.started(LocalRedis.cluster().password("drill"))) {
             ObservedShards observed = new ObservedShards(3);
             Placement placement = SlotOwners.number(redis, observed);
             LocalServer from = redis.primary(REGISTER.slot());

@@ -17,7 +17,7 @@ class StrayReplicasIT {
 
     @Test
     void sendsAReplicaBackToItsShard() {
-        try (LocalDeployment redis = DrillIT.started(LocalRedis.cluster().password("drill"))) {
+        try (LocalDeployment redis = DrillFixtures.started(LocalRedis.cluster().password("drill"))) {
             ObservedShards observed = new ObservedShards(3);
             SlotOwners.number(redis, observed);
             try (ServerPoller watch = new ServerPoller(redis, observed, () -> System.nanoTime() - origin)) {
