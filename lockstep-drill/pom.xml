@@ -71,7 +71,7 @@
               <goal>copy-resources</goal>
             </goals>
             <configuration>
-              <outputDirectory>${project.build.outputDirectory}/dev/lockstep/drill</outputDirectory>
+              <outputDirectory>${project.build.outputDirectory}/dev/lockstep/drill/internal/faults</outputDirectory>
               <resources>
                 <resource>
                   <directory>${project.basedir}/../deploy</directory>

@@ -1,5 +1,7 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.internal.report.Headline;
+import dev.lockstep.drill.internal.report.ReportPage;
 import dev.lockstep.topology.internal.Causes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -148,7 +150,7 @@ public final class Campaign {
     private Entry run(long seed, Planned drill) throws InterruptedException {
         try {
             Finished done = drill.task().run();
-            Page.write(done.page(), folder.resolve("seed-" + seed + ".html"));
+            ReportPage.write(done.page(), folder.resolve("seed-" + seed + ".html"));
             return new Entry(
                     seed, done.verdict().kind(), done.headline(), done.controls(), done.faults(), drill.command());
         } catch (RuntimeException e) {

@@ -1,5 +1,7 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.internal.copy.CopyExecution;
+
 /**
  * A drill of {@code sync}. A writer keeps writing to a source, while a copier in its own process is killed repeatedly and both sides
  * suffer faults. At the end, independent judges compare source and target.

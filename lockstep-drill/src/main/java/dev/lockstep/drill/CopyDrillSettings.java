@@ -1,5 +1,8 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.internal.copy.CopyFaultFit;
+import dev.lockstep.drill.internal.report.Ids;
+import dev.lockstep.drill.internal.report.Words;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;

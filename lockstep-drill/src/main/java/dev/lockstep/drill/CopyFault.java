@@ -1,5 +1,6 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.internal.report.Ids;
 import java.util.EnumSet;
 import java.util.Set;
 

@@ -1,5 +1,10 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.internal.report.CopyPicture;
+import dev.lockstep.drill.internal.report.Ids;
+import dev.lockstep.drill.internal.report.Markup;
+import dev.lockstep.drill.internal.report.ReportPage;
+import dev.lockstep.drill.internal.report.Words;
 import dev.lockstep.sync.SyncProgress;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -26,7 +31,7 @@ public final class CopyReport {
     public static String html(CopyResult result) {
         String lead =
                 result.verdict().reasons().stream().map(reason -> reason + ".").collect(Collectors.joining(" "));
-        Page page = new Page(result.verdict(), result.headline(), lead, about(result));
+        ReportPage page = new ReportPage(result.verdict(), result.headline(), lead, about(result));
         addTiles(page, result);
         page.picture(CopyPicture.of(result), faults(result));
         addLegend(page);
@@ -43,7 +48,7 @@ public final class CopyReport {
      * @throws UncheckedIOException if it cannot be written
      */
     public static void write(CopyResult result, Path file) {
-        Page.write(html(result), file);
+        ReportPage.write(html(result), file);
     }
 
     private static String about(CopyResult result) {
@@ -54,7 +59,7 @@ public final class CopyReport {
                 + " keys at the beginning · the copier is a process of its own";
     }
 
-    private static void addTiles(Page page, CopyResult result) {
+    private static void addTiles(ReportPage page, CopyResult result) {
         CopyResult.Figures figures = result.figures();
 
         tile(page, "Keys", "at the end", figures.keys(), "wrong", result.wrong());
@@ -67,11 +72,11 @@ public final class CopyReport {
                 List.of(caughtUp, Words.number(figures.fullCopies())));
     }
 
-    private static void tile(Page page, String title, String first, long one, String second, long other) {
+    private static void tile(ReportPage page, String title, String first, long one, String second, long other) {
         page.tile(title, List.of(first, second), List.of(Words.number(one), Words.number(other)));
     }
 
-    private static void addLegend(Page page) {
+    private static void addLegend(ReportPage page) {
         for (SyncProgress.Phase phase : SyncProgress.Phase.values()) {
             page.colour(CopyPicture.fill(phase), Ids.of(phase).replace('-', ' '));
         }
@@ -96,7 +101,7 @@ public final class CopyReport {
         return rows.toString();
     }
 
-    private static void addEvidence(Page page, CopyResult result) {
+    private static void addEvidence(ReportPage page, CopyResult result) {
         for (CopyResult.Judged one : result.findings()) {
             if (one.found() > 0) {
                 page.evidence(one.judge(), Words.number(one.found()), one.evidence());
@@ -132,7 +137,7 @@ public final class CopyReport {
         return rows.toString();
     }
 
-    private static void addSettings(Page page, CopyResult result) {
+    private static void addSettings(ReportPage page, CopyResult result) {
         for (String side : List.of("source", "target")) {
             List<String> lines = result.servers().stream()
                     .filter(line -> line.startsWith(side))

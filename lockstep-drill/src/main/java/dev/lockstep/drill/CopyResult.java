@@ -1,5 +1,8 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.internal.copy.WriteRate;
+import dev.lockstep.drill.internal.report.Ids;
+import dev.lockstep.drill.internal.report.Words;
 import dev.lockstep.sync.SyncProgress;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,5 +1,7 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.internal.database.DatabaseExecution;
+
 /**
  * A drill of caches beside a database, in which the database, the Redis servers and the application's processes fail. Four caches run
  * at once: two of Lockstep's and two controls. Judges find where a cache and the database disagreed, and whether writers came back

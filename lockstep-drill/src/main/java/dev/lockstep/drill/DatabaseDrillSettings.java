@@ -1,7 +1,10 @@
 package dev.lockstep.drill;
 
 import dev.lockstep.drill.DrillSettings.Topology;
-import dev.lockstep.drill.FaultTable.Trait;
+import dev.lockstep.drill.internal.faults.FaultTable;
+import dev.lockstep.drill.internal.faults.FaultTable.Trait;
+import dev.lockstep.drill.internal.report.Ids;
+import dev.lockstep.drill.internal.report.Words;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.EnumSet;

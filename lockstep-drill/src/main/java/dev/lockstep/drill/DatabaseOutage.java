@@ -1,5 +1,6 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.internal.database.RecoveryChecker;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.Map;

@@ -1,5 +1,9 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.internal.report.ReportPage;
+import dev.lockstep.drill.internal.report.ResultTable;
+import dev.lockstep.drill.internal.report.TimelinePicture;
+import dev.lockstep.drill.internal.report.Words;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -24,8 +28,8 @@ public final class DatabaseReport {
 
     /** The whole page. */
     public static String html(DatabaseResult result) {
-        Page page = new Page(result.verdict(), result.headline(), result.controls(), about(result));
-        Table<CacheResult> table = result.table();
+        ReportPage page = new ReportPage(result.verdict(), result.headline(), result.controls(), about(result));
+        ResultTable<CacheResult> table = result.table();
         page.tile("Old reads", table, cache -> Words.number(DatabaseResult.found(cache, Disagreement.OLD_READ)));
         page.tile("Keys left old", table, cache -> Words.number(DatabaseResult.found(cache, Disagreement.LEFT_OLD)));
         page.tile(
@@ -62,7 +66,7 @@ public final class DatabaseReport {
      * @throws UncheckedIOException if it cannot be written
      */
     public static void write(DatabaseResult result, Path file) {
-        Page.write(html(result), file);
+        ReportPage.write(html(result), file);
     }
 
     private static String about(DatabaseResult result) {
@@ -73,7 +77,7 @@ public final class DatabaseReport {
                 + result.caches().size() + " caches at once on the same servers, each with rows of its own";
     }
 
-    private static void addEvidence(Page page, CacheResult cache) {
+    private static void addEvidence(ReportPage page, CacheResult cache) {
         String name = cache.name();
         Verdict verdict = cache.verdict();
         if (verdict.kind() == Verdict.Kind.UNKNOWN) {

@@ -1,5 +1,8 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.internal.database.DatabaseFaultTable;
+import dev.lockstep.drill.internal.report.ResultTable;
+import dev.lockstep.drill.internal.report.Words;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -157,8 +160,8 @@ public record DatabaseResult(
         return table().rows();
     }
 
-    Table<CacheResult> table() {
-        Table<CacheResult> table = new Table<>(caches, CacheResult::name, CacheResult::verdict);
+    ResultTable<CacheResult> table() {
+        ResultTable<CacheResult> table = new ResultTable<>(caches, CacheResult::name, CacheResult::verdict);
         for (Disagreement what : Disagreement.values()) {
             table.finding(
                     what.title(),

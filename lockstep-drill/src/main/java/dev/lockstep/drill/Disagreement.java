@@ -1,5 +1,6 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.internal.report.Words;
 import java.util.List;
 
 /**

@@ -1,5 +1,8 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.internal.client.ClientExecution;
+import dev.lockstep.drill.internal.faults.Guard;
+
 /**
  * A drill, which runs a client and its control together on real servers, injects faults, and ends with a verdict.
  *

@@ -1,5 +1,6 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.internal.faults.EndpointModel;
 import dev.lockstep.local.EndpointKind;
 
 /**

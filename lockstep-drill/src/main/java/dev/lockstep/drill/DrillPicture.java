@@ -1,5 +1,13 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.internal.client.ClientTable;
+import dev.lockstep.drill.internal.faults.FaultTable;
+import dev.lockstep.drill.internal.report.FaultLabels;
+import dev.lockstep.drill.internal.report.Headline;
+import dev.lockstep.drill.internal.report.Markup;
+import dev.lockstep.drill.internal.report.ReportPage;
+import dev.lockstep.drill.internal.report.TimeAxis;
+import dev.lockstep.drill.internal.report.Words;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -60,7 +68,7 @@ public final class DrillPicture {
      * @throws UncheckedIOException if it cannot be written
      */
     public static void write(DrillResult result, Path file) {
-        Page.write(svg(result), file);
+        ReportPage.write(svg(result), file);
     }
 
     private static String inShort(FaultWindow fault) {
@@ -88,7 +96,7 @@ public final class DrillPicture {
                 WIDTH, height, WIDTH, height);
         svg.add("<title id=\"title\">%s</title>", Headline.of(result));
         svg.add("<desc id=\"desc\">%s</desc>", description());
-        svg.add("<style>\n" + Page.resource("picture.css") + "</style>");
+        svg.add("<style>\n" + ReportPage.resource("picture.css") + "</style>");
         svg.add(
                 "<rect class=\"card\" x=\"0.5\" y=\"0.5\" width=\"%.0f\" height=\"%.0f\" rx=\"10\"/>",
                 WIDTH - 1, height - 1);

@@ -1,5 +1,9 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.internal.faults.FaultTable;
+import dev.lockstep.drill.internal.faults.Schedule;
+import dev.lockstep.drill.internal.report.Ids;
+import dev.lockstep.drill.internal.report.Words;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.EnumSet;

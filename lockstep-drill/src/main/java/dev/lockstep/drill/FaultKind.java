@@ -1,6 +1,8 @@
 package dev.lockstep.drill;
 
-import dev.lockstep.drill.FaultTable.Trait;
+import dev.lockstep.drill.internal.faults.FaultTable;
+import dev.lockstep.drill.internal.faults.FaultTable.Trait;
+import dev.lockstep.drill.internal.report.Ids;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.Set;

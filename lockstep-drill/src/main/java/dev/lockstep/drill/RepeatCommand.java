@@ -1,5 +1,7 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.internal.report.Ids;
+import dev.lockstep.drill.internal.report.Words;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 

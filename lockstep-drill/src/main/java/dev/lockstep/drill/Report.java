@@ -1,5 +1,11 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.internal.client.ClientTable;
+import dev.lockstep.drill.internal.report.Headline;
+import dev.lockstep.drill.internal.report.ReportPage;
+import dev.lockstep.drill.internal.report.ResultTable;
+import dev.lockstep.drill.internal.report.TimelinePicture;
+import dev.lockstep.drill.internal.report.Words;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -22,8 +28,8 @@ public final class Report {
 
     /** The whole page. */
     public static String html(DrillResult result) {
-        Page page = new Page(result.verdict(), Headline.of(result), Headline.lead(result), about(result));
-        Table<ClientResult> table = ClientTable.of(result);
+        ReportPage page = new ReportPage(result.verdict(), Headline.of(result), Headline.lead(result), about(result));
+        ResultTable<ClientResult> table = ClientTable.of(result);
         page.tile("Broken promises", table, client -> Words.number(client.violations()));
         page.tile("Calls failed", table, client -> Words.number(client.figures().callsFailed()));
         page.tile(
@@ -53,7 +59,7 @@ public final class Report {
      * @throws UncheckedIOException if it cannot be written
      */
     public static void write(DrillResult result, Path file) {
-        Page.write(html(result), file);
+        ReportPage.write(html(result), file);
     }
 
     private static String about(DrillResult result) {
@@ -68,7 +74,7 @@ public final class Report {
                 + Words.duration(load.timeout());
     }
 
-    private static void addEvidence(Page page, ClientResult client) {
+    private static void addEvidence(ReportPage page, ClientResult client) {
         String name = client.name();
         if (client.verdict().kind() == Verdict.Kind.UNKNOWN) {
             client.verdict().reasons().forEach(reason -> page.evidence(name, "not known", List.of(reason)));

@@ -1,5 +1,7 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.internal.client.ClientTable;
+import dev.lockstep.drill.internal.report.Headline;
 import java.util.ArrayList;
 import java.util.List;
 

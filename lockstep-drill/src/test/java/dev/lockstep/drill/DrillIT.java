@@ -7,6 +7,8 @@ import static dev.lockstep.drill.DrillSettings.Topology.SENTINEL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
 
+import dev.lockstep.drill.internal.client.ClientTable;
+import dev.lockstep.drill.internal.faults.Schedule;
 import dev.lockstep.topology.Promise;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -2,6 +2,7 @@ package dev.lockstep.drill;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.drill.internal.client.MadeUpDrill;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;

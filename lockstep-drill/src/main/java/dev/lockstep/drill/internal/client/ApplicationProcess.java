@@ -1,0 +1,95 @@
+package dev.lockstep.drill.internal.client;
+
+import dev.lockstep.drill.DrillEndpoint;
+import dev.lockstep.drill.DrillSettings;
+import dev.lockstep.drill.internal.faults.NodeRoles;
+import dev.lockstep.drill.internal.faults.Pod;
+import dev.lockstep.local.LocalProcess;
+import java.util.List;
+import java.util.function.Supplier;
+
+/** The clients of a drill in a {@link Pod}, which a fault can freeze. */
+final class ApplicationProcess implements ClientApplication {
+    private final Pod<ClientProgram, CallCount> pod = new Pod<>(1, ClientProgram.class);
+    private final Supplier<NodeRoles> roles;
+    private final List<Key> keys;
+    private NodeRoles sentRoles;
+
+    /** Starts the process, and waits until its clients are connected. */
+    ApplicationProcess(List<String> uris, DrillSettings settings, Supplier<NodeRoles> roles)
+            throws InterruptedException {
+        NodeRoles now = roles.get();
+        this.roles = roles;
+        this.sentRoles = now;
+        DrillSettings.Load load = settings.load();
+        DrillEndpoint endpoint = settings.endpoint();
+        ClientProgram.Setup setup = new ClientProgram.Setup(
+                uris,
+                endpoint == null ? null : endpoint.id(),
+                load.threads(),
+                load.rate(),
+                load.timeout(),
+                settings.seed());
+        try {
+            this.keys = Pod.await(pod.order(program -> program.connect(setup, now)));
+        } catch (RuntimeException | InterruptedException e) {
+            pod.close();
+            throw e;
+        }
+    }
+
+    LocalProcess process() {
+        return pod.process();
+    }
+
+    @Override
+    public List<Key> keys() {
+        return keys;
+    }
+
+    @Override
+    public void start(long origin) {
+        var unused = pod.order(program -> {
+            program.start(origin);
+            return true;
+        });
+    }
+
+    /** Sends the roles only when they change, so that they cannot fill the pipe of a frozen process. */
+    @Override
+    public void tick() {
+        var unused = pod.status(); // throws if the process has ended
+        NodeRoles now = roles.get();
+        if (!now.equals(sentRoles)) {
+            sentRoles = now;
+            var unusedReply = pod.order(program -> {
+                program.observe(now);
+                return true;
+            });
+        }
+    }
+
+    @Override
+    public List<CallCount> counts() {
+        return pod.status();
+    }
+
+    @Override
+    public void finish() throws InterruptedException {
+        pod.process().resume(); // a drill that gives up has not healed its faults yet
+        Pod.await(pod.order(program -> {
+            program.clients().finish();
+            return true;
+        }));
+    }
+
+    @Override
+    public List<ClientRecord> records() throws InterruptedException {
+        return Pod.await(pod.order(program -> program.clients().records()));
+    }
+
+    @Override
+    public void close() {
+        pod.close();
+    }
+}

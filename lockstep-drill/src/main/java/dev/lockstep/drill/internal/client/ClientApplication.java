@@ -1,0 +1,32 @@
+package dev.lockstep.drill.internal.client;
+
+import java.util.List;
+
+/** The clients of a drill with their threads, connected and ready to start. Lists have the judged client first. Used by one thread. */
+interface ClientApplication extends AutoCloseable {
+
+    /** The keys of all clients. */
+    List<Key> keys();
+
+    /** @param origin the {@link System#nanoTime} at which the drill's clock is zero */
+    void start(long origin);
+
+    /** Call this regularly while the calls go on. */
+    default void tick() {}
+
+    /** The calls of each client until now. */
+    List<CallCount> counts();
+
+    /**
+     * Makes no more calls, and waits for those in flight. The clients stay connected, and may still report losses.
+     *
+     * @throws IllegalStateException if a call does not end, or a thread had ended too soon
+     */
+    void finish() throws InterruptedException;
+
+    /** What each client has done and reported. Ask only after {@link #finish}. */
+    List<ClientRecord> records() throws InterruptedException;
+
+    @Override
+    void close();
+}

@@ -1,0 +1,39 @@
+package dev.lockstep.drill.internal.client;
+
+import dev.lockstep.topology.Promise;
+import java.io.Serializable;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * What a client reported besides the replies to its calls.
+ *
+ * @param sessions the rollbacks that it reported to its sessions
+ * @param lost how many acknowledged writes it reported as lost, by key name
+ * @param emptied its reports that a shard may have lost even what all its replicas held
+ * @param unconfirmed whether it reports durable writes that too few replicas hold
+ * @param unkept the promises that it declined at its start, each with its reason
+ */
+record ClientReports(
+        List<ReportedRollback> sessions,
+        Map<String, Long> lost,
+        List<Emptied> emptied,
+        boolean unconfirmed,
+        Map<Promise, String> unkept)
+        implements Serializable {
+    static final ClientReports NONE = new ClientReports(List.of(), Map.of(), List.of(), false);
+
+    record Emptied(long at, int shard) implements Serializable {}
+
+    ClientReports {
+        sessions = List.copyOf(sessions);
+        lost = Map.copyOf(lost);
+        emptied = List.copyOf(emptied);
+        unkept = Map.copyOf(unkept);
+    }
+
+    /** For a client that is held to every promise. */
+    ClientReports(List<ReportedRollback> sessions, Map<String, Long> lost, List<Emptied> emptied, boolean unconfirmed) {
+        this(sessions, lost, emptied, unconfirmed, Map.of());
+    }
+}

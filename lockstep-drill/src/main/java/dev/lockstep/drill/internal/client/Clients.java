@@ -1,0 +1,62 @@
+package dev.lockstep.drill.internal.client;
+
+import dev.lockstep.drill.DrillSettings;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+
+/** The clients of a drill, running in the drill's own JVM. */
+final class Clients implements ClientApplication {
+    /** Lockstep, and plain Lettuce as control. */
+    static final List<Subject.Connector> USUAL = List.of(LockstepSubject::new, LettuceSubject::new);
+
+    private final List<ClientRun> runs = new ArrayList<>();
+    private final Duration timeout;
+
+    Clients(List<Subject.Connector> clients, Subject.Context context, DrillSettings.Load load, long seed) {
+        this.timeout = load.timeout();
+        try {
+            // The control connects first. The first client loads Lettuce's classes, which could exceed Lockstep's
+            // timeout.
+            for (int i = clients.size() - 1; i >= 0; i--) {
+                runs.add(0, new ClientRun(clients.get(i).connect(context), load, seed, context.clock()));
+            }
+        } catch (RuntimeException e) {
+            close();
+            throw e;
+        }
+    }
+
+    @Override
+    public List<Key> keys() {
+        return runs.stream().flatMap(run -> run.keys().stream()).toList();
+    }
+
+    /** Ignores the origin, because these clients read the drill's own clock. */
+    @Override
+    public void start(long origin) {
+        runs.forEach(ClientRun::start);
+    }
+
+    @Override
+    public List<CallCount> counts() {
+        return runs.stream().map(ClientRun::count).toList();
+    }
+
+    @Override
+    public void finish() throws InterruptedException {
+        for (ClientRun run : runs) {
+            run.stop(timeout.multipliedBy(2).plusSeconds(5));
+        }
+    }
+
+    @Override
+    public List<ClientRecord> records() {
+        return runs.stream().map(ClientRun::record).toList();
+    }
+
+    @Override
+    public void close() {
+        runs.forEach(ClientRun::close);
+    }
+}

@@ -1,0 +1,107 @@
+package dev.lockstep.drill.internal.client;
+
+import dev.lockstep.drill.DrillEndpoint;
+import dev.lockstep.drill.internal.faults.LettuceConnections;
+import dev.lockstep.topology.internal.ErrorReplies;
+import io.lettuce.core.RedisCommandExecutionException;
+import io.lettuce.core.RedisCommandTimeoutException;
+import io.lettuce.core.cluster.api.sync.RedisClusterCommands;
+import io.lettuce.core.resource.ClientResources;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The control: plain Lettuce as its documentation advises. One connection that reads from the primary, one that prefers
+ * replicas, shared by all threads. Behind a single address, one connection does both. It has no sessions and makes none of the promises that are checked.
+ */
+final class LettuceSubject implements Subject {
+    private final LettuceConnections connections;
+    private final ReplicaReadCount reads;
+    private final boolean behindAddress;
+
+    LettuceSubject(Context context) {
+        this.reads = new ReplicaReadCount(context.primaryPort());
+        ClientResources resources =
+                ClientResources.builder().commandLatencyRecorder(reads).build();
+        DrillEndpoint endpoint = context.endpoint();
+        this.behindAddress = endpoint != null;
+        this.connections = endpoint == null
+                ? LettuceConnections.open(context.uri(), context.timeout(), resources)
+                : LettuceConnections.behind(endpoint, context.uris(), context.timeout(), resources);
+    }
+
+    @Override
+    public String name() {
+        return "Plain Lettuce";
+    }
+
+    @Override
+    public List<String> settings() {
+        return connections.settings();
+    }
+
+    @Override
+    public Session session(Actor actor) {
+        return new LettuceSession(connections.primary(), connections.replicas());
+    }
+
+    private record LettuceSession(
+            RedisClusterCommands<String, String> primary, RedisClusterCommands<String, String> replicas)
+            implements Session {
+
+        @Override
+        public void set(String key, String value) {
+            primary.set(key, value);
+        }
+
+        @Override
+        public @Nullable String get(String key, Op how) {
+            return (how == Op.READ_PRIMARY ? primary : replicas).get(key);
+        }
+
+        @Override
+        public long increment(String key) {
+            return primary.incr(key);
+        }
+
+        @Override
+        public void append(String key, String element) {
+            primary.rpush(key, element);
+        }
+    }
+
+    @Override
+    public CallOutcome outcome(RuntimeException failure) {
+        String error = String.valueOf(failure.getMessage());
+        return ErrorReplies.isNotAnswered(error)
+                ? new CallOutcome(CallOutcome.Kind.UNKNOWN, error)
+                : lettuceOutcome(failure);
+    }
+
+    /** An error reply means that nothing was applied. For any other failure, Lettuce leaves the outcome unknown. */
+    static CallOutcome lettuceOutcome(RuntimeException failure) {
+        if (failure instanceof RedisCommandTimeoutException) {
+            return new CallOutcome(CallOutcome.Kind.UNKNOWN, "timed out");
+        }
+        if (failure instanceof RedisCommandExecutionException && failure.getMessage() != null) {
+            return new CallOutcome(
+                    CallOutcome.Kind.NOT_APPLIED, failure.getMessage().split(" ", 2)[0]);
+        }
+        return new CallOutcome(CallOutcome.Kind.UNKNOWN, failure.getClass().getSimpleName());
+    }
+
+    @Override
+    public List<ReportedRollback> rollbacks() {
+        return List.of();
+    }
+
+    @Override
+    public long readsByReplica() {
+        return behindAddress ? -1 : reads.count(); // a port does not tell which node is behind it
+    }
+
+    @Override
+    public void close() {
+        connections.end().run();
+    }
+}

@@ -1,0 +1,37 @@
+package dev.lockstep.drill.internal.client;
+
+import dev.lockstep.drill.internal.report.Words;
+import java.io.Serializable;
+
+/**
+ * One call of the workload, from its invocation to its end. Times are nanoseconds since the drill began.
+ *
+ * @param key the {@link Key#id()}
+ * @param value what was written or appended, or what was read or counted: a sequence number. A register that does not
+ *     exist reads as 0; {@link #FOREIGN} stands for a value that this workload cannot have written. Without meaning for
+ *     a read or an increment that failed
+ */
+record RecordedCall(Actor actor, Op op, int key, long value, long invoked, long returned, CallOutcome outcome)
+        implements Serializable {
+
+    static final long FOREIGN = -1;
+
+    boolean ok() {
+        return outcome.ok();
+    }
+
+    /** Describes this read: its thread or session, value, route and time. */
+    String describe(Key key) {
+        String how = switch (op) {
+            case READ_PRIMARY -> " from the primary";
+            case READ_REPLICA -> " by replica()";
+            case READ_SESSION -> " by session()";
+            case READ_BOUNDED -> " bounded to " + actor.boundNanos() / 1_000_000 + " ms";
+            case READ_NEAR -> " from the near cache";
+            case READ_NEAR_BOUNDED -> " from the near cache bounded to " + actor.boundNanos() / 1_000_000 + " ms";
+            default -> "";
+        };
+        String what = value == 0 ? "nothing" : String.valueOf(value);
+        return actor.label() + " read " + what + how + " in " + key.name() + " at " + Words.at(returned);
+    }
+}

@@ -1,0 +1,202 @@
+package dev.lockstep.drill.internal.copy;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.io.OutputStreamWriter;
+import java.io.UncheckedIOException;
+import java.io.Writer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs a copier in its own process, so that the drill can kill it. If it ends by itself, this class starts another one, as a
+ * supervisor would. Thread-safe.
+ */
+final class Copier implements AutoCloseable {
+
+    private static final long PAUSE_MILLIS = 300;
+    private static final int MOST_ENDINGS = 200;
+
+    /**
+     * A copier that ended without being killed.
+     *
+     * @param begun whether it had begun to copy
+     * @param why its last line of output
+     */
+    record Ending(boolean begun, String why) {}
+
+    /** What the supervisor does when a copier ends because its source has lost its data. */
+    enum Loss {
+        /** Reports it like any other ending. */
+        UNEXPECTED,
+        /** Starts the same copier again, which must refuse again. */
+        EXPECTED,
+        /** Starts the next copier with the option that accepts the loss. */
+        ACCEPTED
+    }
+
+    private final List<String> program;
+    private final Supplier<List<String>> input;
+    private final Consumer<Ending> endings;
+    private final List<String> keyByKeyReports = new CopyOnWriteArrayList<>();
+    private @Nullable Process process;
+    private boolean wanted;
+    private int ended;
+    private Loss loss = Loss.UNEXPECTED;
+    private int refusals;
+    private volatile CopierState state = CopierState.NONE;
+    private volatile Consumer<CopierState> stateListener = now -> {};
+
+    /**
+     * @param program the command line that starts the JVM
+     * @param input the lines that the next process reads
+     * @param endings receives every copier that ends by itself, except at an expected loss
+     */
+    Copier(List<String> program, Supplier<List<String>> input, Consumer<Ending> endings) {
+        this.program = program;
+        this.input = input;
+        this.endings = endings;
+    }
+
+    /** The command line for this main class, with a heap of 256 MB. */
+    static List<String> program(Class<?> main) {
+        return List.of(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-Xmx256m",
+                "-XX:+UseSerialGC",
+                "-XX:TieredStopAtLevel=1",
+                "-cp",
+                System.getProperty("java.class.path"),
+                main.getName());
+    }
+
+    /** The listener receives every state, on the thread that reads the copier's output. */
+    void listener(Consumer<CopierState> listener) {
+        stateListener = listener;
+    }
+
+    synchronized void loss(Loss next) {
+        loss = next;
+    }
+
+    /** How many copiers have ended at an expected loss. */
+    synchronized int refusals() {
+        return refusals;
+    }
+
+    /** What all copiers have said about copying key by key. */
+    List<String> keyByKeyReports() {
+        return List.copyOf(keyByKeyReports);
+    }
+
+    /** Starts a copier unless one is running. */
+    synchronized void start() {
+        wanted = true;
+        if (process != null) {
+            return;
+        }
+        try {
+            Process next = new ProcessBuilder(program).redirectErrorStream(true).start();
+            process = next;
+            Writer writer = new OutputStreamWriter(next.getOutputStream(), StandardCharsets.UTF_8);
+            writer.write(String.join("\n", input.get()) + "\n" + (loss == Loss.ACCEPTED) + "\n");
+            writer.flush(); // stays open, because the copier ends when its input does
+            Thread reading = new Thread(() -> read(next), "drill-copier");
+            reading.setDaemon(true);
+            reading.start();
+        } catch (IOException e) {
+            throw new UncheckedIOException("The copier cannot be started", e);
+        }
+    }
+
+    private void read(Process one) {
+        String last = "it said nothing";
+        try (BufferedReader lines =
+                new BufferedReader(new InputStreamReader(one.getInputStream(), StandardCharsets.UTF_8))) {
+            for (String line = lines.readLine(); line != null; line = lines.readLine()) {
+                CopierState now = CopierState.parse(line);
+                if (line.startsWith(CopierMain.KEY_BY_KEY)) {
+                    keyByKeyReports.add(line.substring(CopierMain.KEY_BY_KEY.length()));
+                } else if (now == null) {
+                    last = line;
+                } else if (isPresent(one)) {
+                    state = now;
+                    stateListener.accept(now);
+                }
+            }
+        } catch (IOException e) {
+            // expected when the copier is killed
+        }
+        hasEnded(one, last);
+    }
+
+    private synchronized boolean isPresent(Process one) {
+        return process == one;
+    }
+
+    private synchronized void hasEnded(Process one, String last) {
+        if (process != one) {
+            return; // killed
+        }
+        process = null;
+        state = CopierState.NONE;
+        int code = one.onExit().join().exitValue();
+
+        if (loss != Loss.UNEXPECTED && code == CopierMain.REFUSES_LOSS) {
+            refusals++;
+        } else {
+            endings.accept(new Ending(code != CopierMain.CANNOT_BEGIN, last + " (exit code " + code + ")"));
+        }
+        if (wanted && ++ended < MOST_ENDINGS) {
+            Thread again = new Thread(this::startAgain, "drill-copier");
+            again.setDaemon(true);
+            again.start();
+        }
+    }
+
+    private void startAgain() {
+        try {
+            Thread.sleep(PAUSE_MILLIS);
+        } catch (InterruptedException e) {
+            return;
+        }
+        synchronized (this) {
+            if (wanted) {
+                start();
+            }
+        }
+    }
+
+    /** Kills the copier with SIGKILL, waits until it is dead, and returns its last reported state. */
+    CopierState kill() {
+        CopierState before = state;
+        Process struck;
+        synchronized (this) {
+            struck = process;
+            process = null;
+            wanted = false;
+            state = CopierState.NONE;
+        }
+        if (struck != null) {
+            struck.destroyForcibly();
+            struck.onExit().join();
+        }
+        return before;
+    }
+
+    /** The last state that the copier reported. */
+    CopierState state() {
+        return state;
+    }
+
+    @Override
+    public void close() {
+        kill();
+    }
+}

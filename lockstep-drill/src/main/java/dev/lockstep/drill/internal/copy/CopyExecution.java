@@ -1,0 +1,293 @@
+package dev.lockstep.drill.internal.copy;
+
+import dev.lockstep.drill.CopyDrillSettings;
+import dev.lockstep.drill.CopyResult;
+import dev.lockstep.drill.DrillListener;
+import dev.lockstep.drill.internal.copy.CopyContents.Held;
+import dev.lockstep.drill.internal.copy.CopyFaultTable.Trait;
+import dev.lockstep.drill.internal.copy.CopyPlan.Moment;
+import dev.lockstep.drill.internal.copy.CopyPlan.Strike;
+import dev.lockstep.drill.internal.faults.Waiter;
+import dev.lockstep.drill.internal.report.Ids;
+import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.sync.SyncProgress;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/** One run of a copy drill: its servers, its writer, its copier and its faults. */
+public final class CopyExecution implements AutoCloseable {
+    /* MIGRATE shifts a time of expiry by its own duration. So if slots have moved, the writer rewrites the expiring keys at the end.
+     * The times of expiry must then be equal too. A copy key by key needs no such help: it reads each moved key again. */
+
+    private static final Duration LIVE_BOUND = Duration.ofMinutes(2);
+    private static final Duration MAKES_UP_WITHIN = Duration.ofSeconds(10);
+    private static final double ENOUGH_OF_RATE = 0.9;
+    private static final long SAMPLE_NANOS = 100_000_000;
+    private static final long SHOW_NANOS = 1_000_000_000;
+
+    private final CopyDrillSettings settings;
+    private final DrillListener listener;
+    private final CopyPlan plan;
+    private final CopySource source;
+    private final CopySide target;
+    private final Waiter waiter = new Waiter(this::now);
+    private final Copier copier;
+    private final EmptySource emptySource;
+    private final CopyStriker striker;
+    private final List<CopyResult.Struck> struck = new ArrayList<>();
+    private final List<CopyResult.Sample> samples = new ArrayList<>();
+    private final List<String> restarts = new ArrayList<>();
+    private final List<String> endings = new ArrayList<>();
+    private volatile long origin = System.nanoTime();
+    private long shownAt;
+    private long shownWrites;
+    private long fullCopies;
+    private SyncProgress.Phase lastPhase = SyncProgress.Phase.CONNECTING;
+
+    private CopyExecution(
+            CopyDrillSettings settings,
+            DrillListener listener,
+            CopyPlan plan,
+            CopySource source,
+            CopySide target,
+            Class<?> copierMain,
+            Path folder) {
+        this.settings = settings;
+        this.listener = listener;
+        this.plan = plan;
+        this.source = source;
+        this.target = target;
+        this.copier = new Copier(
+                Copier.program(copierMain),
+                () -> List.of(
+                        source.side().uriForCopier(),
+                        target.uriForCopier(),
+                        folder.resolve("spool").toString()),
+                this::ended);
+        this.emptySource = new EmptySource(source, target, copier, waiter, System::currentTimeMillis);
+        this.striker = new CopyStriker(source, target, copier, emptySource, waiter, this::killed);
+    }
+
+    public static CopyResult run(CopyDrillSettings settings, DrillListener listener) throws InterruptedException {
+        return run(settings, listener, CopierMain.class, target -> {});
+    }
+
+    /**
+     * @param copierMain the program that copies
+     * @param beforeJudging changes the target once the copy is in sync, before the judges run
+     */
+    static CopyResult run(
+            CopyDrillSettings settings, DrillListener listener, Class<?> copierMain, Consumer<CopySide> beforeJudging)
+            throws InterruptedException {
+        CopyPlan plan = CopyPlan.of(settings);
+        listener.onPhase("starting servers: " + plan.source().id() + " and "
+                + plan.target().id());
+        CompletableFuture<CopySide> starting = CompletableFuture.supplyAsync(
+                () -> CopySide.start("target", plan.target(), false, settings.serverBin()));
+        try (CopySource source = new CopySource(plan, settings, new Waiter(System::nanoTime));
+                CopySide target = Waiter.join(starting)) {
+            Path folder = Files.createTempDirectory("lockstep-drill-");
+            try (CopyExecution execution =
+                    new CopyExecution(settings, listener, plan, source, target, copierMain, folder)) {
+                List<String> problems = execution.play();
+                return execution.judge(problems, beforeJudging);
+            } finally {
+                delete(folder);
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException("No folder for the copier's spool", e);
+        } finally {
+            starting.thenAccept(CopySide::close);
+        }
+    }
+
+    private static void delete(Path folder) throws IOException {
+        try (Stream<Path> all = Files.walk(folder)) {
+            for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
+                Files.delete(path);
+            }
+        }
+    }
+
+    /** Nanoseconds since the first copier was started. */
+    private long now() {
+        return System.nanoTime() - origin;
+    }
+
+    private synchronized void ended(Copier.Ending ending) {
+        if (ending.begun()) {
+            endings.add(ending.why());
+        } else {
+            restarts.add(ending.why());
+        }
+        listener.onFault(now(), "the copier ended by itself: " + ending.why());
+    }
+
+    /** Records that nothing is copied until the next copier reports its state. */
+    private synchronized void killed(long at) {
+        lastPhase = SyncProgress.Phase.CONNECTING;
+        samples.add(new CopyResult.Sample(at, lastPhase, 0, 0, source.acknowledged()));
+    }
+
+    private synchronized void sampled(CopierState state) {
+        long now = now();
+        if (state.phase() == SyncProgress.Phase.FULL_COPY && lastPhase != SyncProgress.Phase.FULL_COPY) {
+            fullCopies++;
+        }
+        boolean changed = state.phase() != lastPhase;
+        lastPhase = state.phase();
+        long writes = source.acknowledged();
+        if (changed
+                || samples.isEmpty()
+                || now - samples.get(samples.size() - 1).atNanos() > SAMPLE_NANOS) {
+            samples.add(new CopyResult.Sample(now, state.phase(), state.lagBytes(), state.lagMillis(), writes));
+        }
+        if (now - shownAt > SHOW_NANOS) {
+            String how = Ids.of(state.phase()) + ", " + state.lagBytes() + " bytes behind"
+                    + (state.trouble().isEmpty() ? "" : ", " + state.trouble());
+            listener.onCopy(now, how, (writes - shownWrites) * SHOW_NANOS / (now - shownAt));
+            shownAt = now;
+            shownWrites = writes;
+        }
+    }
+
+    /** Writes and strikes until the plan is done. Returns why some faults could not be injected. */
+    private List<String> play() throws InterruptedException {
+        listener.onPhase("writing " + settings.keys() + " keys");
+        source.fill();
+        source.writer().start();
+        listener.onPhase("copying");
+        origin = System.nanoTime();
+        copier.listener(this::sampled);
+        copier.start();
+        KnownValues knownValues = source.knownValues();
+        if (knownValues != null) {
+            knownValues.watch(target.deployment().primary());
+        }
+        List<String> problems = new ArrayList<>();
+        try {
+            for (Strike strike : plan.strikes()) {
+                if (strike.moment() == Moment.FULL_COPY) {
+                    awaitFullCopy(strike.part());
+                } else {
+                    awaitLive();
+                    TimeUnit.NANOSECONDS.sleep(strike.delay().toNanos());
+                }
+                listener.onFault(now(), strike.fault().what());
+                struck.add(striker.strike(strike));
+            }
+            awaitLive();
+        } catch (IllegalStateException e) {
+            problems.add(String.valueOf(e.getMessage()));
+        }
+        waiter.holdsWithin(() -> !source.writer().isBehind(), MAKES_UP_WITHIN);
+        source.writer().stop();
+        if (plan.refusal() == null && plan.has(Trait.MOVES_SLOTS)) {
+            source.writer().renew(settings.keys());
+        }
+        return problems;
+    }
+
+    private void awaitFullCopy(double part) throws InterruptedException {
+        waiter.holdsWithin(() -> isInFullCopy(copier.state(), part), LIVE_BOUND);
+    }
+
+    /** Also true once the copy is past that point. */
+    private boolean isInFullCopy(CopierState state, double part) {
+        boolean far = state.part() >= 0 ? state.part() >= part : state.keys() >= part * settings.keys();
+        return (state.phase() == SyncProgress.Phase.FULL_COPY && far)
+                || state.phase() == SyncProgress.Phase.CATCH_UP
+                || state.phase() == SyncProgress.Phase.LIVE;
+    }
+
+    private void awaitLive() throws InterruptedException {
+        waiter.await(
+                () -> copier.state().phase() == SyncProgress.Phase.LIVE,
+                LIVE_BOUND,
+                "the copy is live; it is " + copier.state());
+    }
+
+    private void judgeKeywise(CopyJudgement judgement, long length) {
+        SourceWithoutPsync refusal = plan.refusal();
+        KnownValues knownValues = source.knownValues();
+        if (refusal == null || knownValues == null) {
+            return;
+        }
+        judgement.add(refusal.judge(copier.keyByKeyReports()));
+        judgement.add(striker.keywise().finding());
+        judgement.checkValues(knownValues);
+        long rate;
+        synchronized (this) {
+            rate = WriteRate.perSecond(samples, length);
+        }
+        if (rate < ENOUGH_OF_RATE * settings.rate()) {
+            judgement.doubt("the source took only " + rate + " of " + settings.rate()
+                    + " writes per second; use a machine that is less busy, or a lower --rate");
+        }
+    }
+
+    private CopyResult judge(List<String> problems, Consumer<CopySide> beforeJudging) throws InterruptedException {
+        long length = now();
+        listener.onPhase("waiting for the copy");
+        boolean inStep = waiter.holdsWithin(() -> copier.state().inStep(), LIVE_BOUND);
+        long caughtUp = inStep ? (now() - length) / 1_000_000 : -1;
+        CopierState state = copier.state();
+        beforeJudging.accept(target);
+        CopyJudgement judgement = new CopyJudgement(source, target, waiter);
+        problems.forEach(judgement::doubt);
+        judgement.add(new CopyResult.Judged(
+                "copiers that gave up", 1L + struck.size(), endings.size(), CopyJudge.some(endings)));
+        judgement.add(new CopyResult.Judged(
+                "in step at the end",
+                1,
+                inStep ? 0 : 1,
+                inStep ? List.of() : List.of("after " + Words.duration(LIVE_BOUND) + ": " + state)));
+        emptySource.findings().forEach(judgement::add);
+        listener.onPhase("comparing type by type");
+        Map<String, Held> inTarget = judgement.compare();
+        judgement.checkLedger(inTarget);
+        listener.onPhase("verifying");
+        judgement.verify();
+        judgeKeywise(judgement, length);
+        List<String> servers = new ArrayList<>();
+        source.side().description().forEach(line -> servers.add("source: " + line));
+        target.description().forEach(line -> servers.add("target: " + line));
+        synchronized (this) {
+            return new CopyResult(
+                    settings,
+                    source.side().kind(),
+                    plan.target(),
+                    length,
+                    servers,
+                    struck,
+                    striker.kills(),
+                    restarts,
+                    samples,
+                    new CopyResult.Figures(
+                            source.acknowledged(),
+                            source.sum(CopyLedger::countUnknown),
+                            source.sum(CopyLedger::countRefused),
+                            inTarget.size(),
+                            caughtUp,
+                            fullCopies),
+                    judgement.findings(),
+                    judgement.verdict());
+        }
+    }
+
+    @Override
+    public void close() {
+        copier.close();
+    }
+}

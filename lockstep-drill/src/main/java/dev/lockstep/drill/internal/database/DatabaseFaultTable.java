@@ -1,0 +1,78 @@
+package dev.lockstep.drill.internal.database;
+
+import dev.lockstep.drill.DatabaseFault;
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.localdatabase.DatabaseRoute;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+
+/** One row for each {@link DatabaseFault}: what reports call it, whom it strikes, and how it begins and is healed. */
+public final class DatabaseFaultTable {
+
+    /** Whom a fault strikes. */
+    enum Target {
+        /** The database, and so all pods. */
+        DATABASE,
+        /** One pod, for some seconds. */
+        POD,
+        /** Nobody by itself: the action of another fault causes it. */
+        NONE
+    }
+
+    /** What the faults work with. */
+    record Context(LocalDeployment redis, DrillDatabase database, Pods pods, long seed, LongSupplier clock) {}
+
+    /** Begins a fault, and returns what heals it. A fault of the database ignores the pod's number. */
+    interface Action {
+        Runnable begin(Context context, int pod);
+    }
+
+    record Row(String what, Target target, Action action) {}
+
+    private static final Runnable NOTHING = () -> {};
+
+    private DatabaseFaultTable() {}
+
+    /** What happens, in a few words. */
+    public static String what(DatabaseFault fault) {
+        return of(fault).what();
+    }
+
+    static Row of(DatabaseFault fault) {
+        return switch (fault) {
+            case END_CONNECTIONS ->
+                ofDatabase(
+                        "database's connections ended",
+                        it -> it.database().pair().endConnections());
+            case RESTART ->
+                ofDatabase("database restarted", it -> it.database().pair().restart());
+            case SWITCHOVER ->
+                ofDatabase("database switched over", it -> it.database().switchOver(it.seed(), it.clock()));
+            case STALE_ADDRESS ->
+                new Row("led to the former primary of the database", Target.NONE, (it, pod) -> NOTHING);
+            case STOP_POD ->
+                new Row("stopped", Target.POD, (it, pod) -> it.pods().get(pod).stop());
+            case CUT_POD_REDIS ->
+                new Row(
+                        "cut off from Redis",
+                        Target.POD,
+                        (it, pod) -> new RedisCut(it.redis(), it.pods().get(pod))::heal);
+            case CUT_POD_DATABASE -> new Row("cut off from the database", Target.POD, DatabaseFaultTable::cutDatabase);
+        };
+    }
+
+    /** @param fault returns when the database accepts the writes of every pod again, so nothing is left to heal */
+    private static Row ofDatabase(String what, Consumer<Context> fault) {
+        return new Row(what, Target.DATABASE, (context, pod) -> {
+            fault.accept(context);
+            context.pods().hurry();
+            return NOTHING;
+        });
+    }
+
+    private static Runnable cutDatabase(Context context, int pod) {
+        DatabaseRoute route = context.database().route(pod);
+        route.cut();
+        return route::heal;
+    }
+}

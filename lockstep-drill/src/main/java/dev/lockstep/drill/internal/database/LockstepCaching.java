@@ -1,0 +1,122 @@
+package dev.lockstep.drill.internal.database;
+
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.readthrough.Agreement;
+import dev.lockstep.readthrough.CacheSpec;
+import dev.lockstep.readthrough.CachedDatabase;
+import dev.lockstep.readthrough.Changes;
+import dev.lockstep.readthrough.ReadThrough;
+import dev.lockstep.readthrough.ValueCodec;
+import io.lettuce.core.RedisException;
+import io.lettuce.core.api.sync.RedisCommands;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** The caches under test: a {@link ReadThrough} of each {@link CacheKind}, used as their documentation says. */
+class LockstepCaching implements Caching {
+    private static final long PAUSE_MILLIS = 20;
+
+    private final Lockstep redis;
+    private final Map<CacheKind, ReadThrough<Integer, String>> caches = new EnumMap<>(CacheKind.class);
+
+    LockstepCaching(ProcessSetup setup, Agreement agreement) throws SQLException {
+        redis = Lockstep.builder(setup.redis())
+                .clientResources(setup.resources())
+                .connect();
+        CachedDatabase database = CachedDatabase.of(redis, setup.pool());
+        for (CacheKind kind : CacheKind.values()) {
+            caches.put(kind, database.cache(kind.cacheName(setup.name()), setup.loader(), spec(agreement, kind)));
+        }
+    }
+
+    static Caching connect(ProcessSetup setup, Agreement agreement) throws Exception {
+        return setup.older() == null
+                ? new LockstepCaching(setup, agreement)
+                : new OlderCaching(setup.older(), setup, agreement);
+    }
+
+    static CacheSpec<String> spec(Agreement agreement, CacheKind kind) {
+        CacheSpec<String> plain = CacheSpec.of(ValueCodec.text()).agreement(agreement);
+        return switch (kind) {
+            case PLAIN -> plain;
+            case NEAR -> plain.near(CacheKind.NEAR_ENTRIES, CacheKind.LEASE);
+            case REFRESHED -> plain.expiry(CacheKind.EXPIRY).refreshAhead(CacheKind.AHEAD);
+        };
+    }
+
+    private ReadThrough<Integer, String> cacheOf(int row) {
+        return Objects.requireNonNull(caches.get(CacheKind.of(row)));
+    }
+
+    @Override
+    public @Nullable String get(int row) {
+        return cacheOf(row).get(row);
+    }
+
+    @Override
+    public Map<Integer, String> getAll(List<Integer> rows) {
+        return cacheOf(rows.get(0)).getAll(rows);
+    }
+
+    @Override
+    public void beforeCommit(Connection transaction, Changed changed) throws Exception {
+        changes(changed).beforeCommit(transaction);
+    }
+
+    @Override
+    public void afterCommit(Changed changed) throws Exception {
+        untilRedisAccepts(() -> {
+            changes(changed).afterCommit();
+            return changed;
+        });
+    }
+
+    private Changes changes(Changed changed) {
+        Changes changes = new Changes();
+        caches.forEach((kind, cache) -> {
+            if (changed.all()) {
+                changes.addAll(cache);
+            } else {
+                changes.add(cache, kind.among(changed.rows()));
+            }
+        });
+        return changes;
+    }
+
+    /** Repeats a notification until Redis accepts it, as an application would. */
+    static void untilRedisAccepts(Callable<?> change) throws Exception {
+        while (true) {
+            try {
+                change.call();
+                return;
+            } catch (RedisException e) {
+                TimeUnit.MILLISECONDS.sleep(PAUSE_MILLIS);
+            }
+        }
+    }
+
+    @Override
+    public Counts counts() {
+        return caches.values().stream()
+                .map(ReadThrough::stats)
+                .map(stats -> new Counts(stats.hits(), stats.nearHits(), stats.refreshes()))
+                .reduce(Counts.NONE, Counts::plus);
+    }
+
+    @Override
+    public long replicaAnswers() {
+        return caches.values().stream().mapToLong(ReadThrough::replicaAnswers).sum();
+    }
+
+    @Override
+    public RedisCommands<String, String> redis() {
+        return redis.primary().sync();
+    }
+}

@@ -1,0 +1,42 @@
+package dev.lockstep.drill.internal.database;
+
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+
+/** Lockstep's classes and SQL files from the jar of an older release. Libraries such as Lettuce are those of this JVM. */
+final class OlderRelease extends URLClassLoader {
+
+    OlderRelease(Path jar) {
+        super(Reflection.jar(jar), OlderRelease.class.getClassLoader());
+        if (findResource("dev/lockstep/readthrough/CachedDatabase.class") == null) {
+            throw new IllegalArgumentException(
+                    jar + " has no caches beside a database; expected the lockstep.jar of a release that has them");
+        }
+    }
+
+    @Override
+    protected synchronized Class<?> loadClass(String name, boolean resolve) throws ClassNotFoundException {
+        if (!name.startsWith("dev.lockstep.")) {
+            return super.loadClass(name, resolve);
+        }
+        Class<?> loaded = findLoadedClass(name);
+        return loaded == null ? findClass(name) : loaded;
+    }
+
+    @Override
+    public @Nullable URL getResource(String name) {
+        return name.startsWith("dev/lockstep/") ? findResource(name) : super.getResource(name);
+    }
+
+    /** Whether this release checks which server has answered a load. The first release does not, and caches a replica's answers. */
+    boolean knowsReplicas() {
+        return findResource("dev/lockstep/readthrough/DatabasePrimary.class") != null;
+    }
+
+    /** The older release's class of the same name. */
+    Class<?> classFor(Class<?> type) throws ClassNotFoundException {
+        return loadClass(type.getName());
+    }
+}

@@ -1,0 +1,73 @@
+package dev.lockstep.drill.internal.faults;
+
+import java.io.BufferedOutputStream;
+import java.io.File;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.net.JarURLConnection;
+import java.net.URI;
+import java.net.URL;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Collections;
+import java.util.LinkedHashSet;
+import java.util.Set;
+import java.util.jar.JarEntry;
+import java.util.jar.JarFile;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipOutputStream;
+
+/**
+ * The class path with which another JVM finds what a class loader of this one does. {@code java.class.path} is not enough: a Spring
+ * Boot jar, a plugin of Maven and the module path do not use it.
+ */
+final class ChildClassPath {
+
+    private ChildClassPath() {}
+
+    /** @param folder gets a copy of each jar that lies within another, which the JVM cannot open there */
+    static String of(ClassLoader loader, Path folder) {
+        Set<String> entries = new LinkedHashSet<>();
+        entries.add(System.getProperty("java.class.path"));
+        try {
+            for (URL root : Collections.list(loader.getResources(""))) {
+                if (root.getProtocol().equals("file")) {
+                    entries.add(file(root));
+                }
+            }
+            for (URL manifest : Collections.list(loader.getResources(JarFile.MANIFEST_NAME))) {
+                if (manifest.openConnection() instanceof JarURLConnection jar) {
+                    URL place = jar.getJarFileURL();
+                    boolean isFile = place.getProtocol().equals("file")
+                            && !place.getPath().contains("!/");
+                    entries.add(isFile ? file(place) : copy(jar.getJarFile(), folder.resolve(entries.size() + ".jar")));
+                }
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException("Cannot give the classes of this JVM to a process of the drill", e);
+        }
+        return String.join(File.pathSeparator, entries);
+    }
+
+    /** Some class loaders leave the spaces in their URLs. */
+    private static String file(URL url) {
+        return URI.create(url.toString().replace(" ", "%20")).getPath();
+    }
+
+    /** Leaves the jar open, because its class loader may use the same object. */
+    private static String copy(JarFile jar, Path to) throws IOException {
+        try (ZipOutputStream copy = new ZipOutputStream(new BufferedOutputStream(Files.newOutputStream(to)))) {
+            copy.setLevel(0);
+            for (JarEntry entry : Collections.list(jar.entries())) {
+                copy.putNextEntry(new ZipEntry(entry.getName()));
+                if (!entry.isDirectory()) {
+                    try (InputStream bytes = jar.getInputStream(entry)) {
+                        bytes.transferTo(copy);
+                    }
+                }
+            }
+        }
+        return to.toString();
+    }
+}

@@ -1,0 +1,224 @@
+package dev.lockstep.drill.internal.faults;
+
+import dev.lockstep.drill.DrillEndpoint;
+import dev.lockstep.drill.DrillListener;
+import dev.lockstep.drill.DrillSettings;
+import dev.lockstep.drill.FaultKind;
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalProcess;
+import dev.lockstep.local.LocalRedis;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongFunction;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** The Redis servers of a drill, with its clock. It starts and observes them, injects the faults, and waits for recovery. */
+public final class DrilledServers implements AutoCloseable {
+    static final String PASSWORD = "drill";
+
+    private static final long TICK_NANOS = 20_000_000;
+    private static final long SECOND = 1_000_000_000;
+    private static final long PATIENCE_NANOS = 60_000_000_000L;
+
+    private final DrillSettings.Topology topology;
+    private final LocalDeployment deployment;
+    private final Guard guard;
+    private final LongSupplier nanoTime;
+    private final DrillListener listener;
+    private final ObservedShards observed;
+    private final ServerPoller poller;
+    private final StrayReplicas strayReplicas;
+    private final Placement placement;
+    private @Nullable Addresses addresses;
+    private volatile long origin;
+    private long progressShownAt;
+
+    private DrilledServers(
+            DrillSettings.Topology topology,
+            LocalDeployment deployment,
+            Guard guard,
+            LongSupplier nanoTime,
+            DrillListener listener) {
+        this.topology = topology;
+        this.deployment = deployment;
+        this.guard = guard;
+        this.nanoTime = nanoTime;
+        this.origin = nanoTime.getAsLong();
+        this.listener = listener;
+        this.observed = new ObservedShards(Schedule.shards(topology));
+        this.poller = new ServerPoller(deployment, observed, this::now);
+        this.strayReplicas = new StrayReplicas(deployment, observed, this::reportFault);
+        this.placement = SlotOwners.number(deployment, observed);
+    }
+
+    /** @param serverBin null for the bundled server */
+    public static DrilledServers start(
+            DrillSettings.Topology topology, @Nullable Path serverBin, LongSupplier nanoTime, DrillListener listener) {
+        LocalRedis plan = plan(topology).password(PASSWORD).links(true);
+        if (serverBin != null) {
+            plan.serverBin(serverBin);
+        }
+        LocalDeployment deployment = plan.start();
+        try {
+            return new DrilledServers(topology, deployment, new Guard(serverBin, PASSWORD), nanoTime, listener);
+        } catch (RuntimeException e) {
+            deployment.close();
+            throw e;
+        }
+    }
+
+    private static LocalRedis plan(DrillSettings.Topology topology) {
+        return switch (topology) {
+            case SENTINEL, ENDPOINT -> LocalRedis.sentinel().replicas(2);
+            case CLUSTER ->
+                // A primary that is replaced while slots leave it becomes a replica only if it may migrate. It may then
+                // follow another shard, and StrayReplicas sends it back. The barrier keeps other replicas in place.
+                LocalRedis.cluster()
+                        .shards(Schedule.shards(topology))
+                        .replicas(1)
+                        .config("cluster-allow-replica-migration", "yes")
+                        .config("cluster-migration-barrier", "100");
+        };
+    }
+
+    /** Puts a model of an endpoint in front of the servers. Returns the URIs for its clients. */
+    public List<String> behind(DrillEndpoint endpoint) {
+        addresses = new Addresses(EndpointModel.of(endpoint.id()), deployment, observed.shard(0), this::reportFault);
+        addresses.open();
+        return addresses.uris();
+    }
+
+    /** Sets the drill's clock to zero, just before the first call. */
+    public void startClock() {
+        origin = nanoTime.getAsLong();
+    }
+
+    /** The time of the first call, by the clock that all processes of this machine share. */
+    public long origin() {
+        return origin;
+    }
+
+    /** Nanoseconds since the first call. */
+    public long now() {
+        return nanoTime.getAsLong() - origin;
+    }
+
+    private void reportFault(String what) {
+        listener.onFault(now(), what);
+    }
+
+    /** Reports progress once a second at most. {@code calls} gets the nanoseconds since the last report. */
+    public void reportProgress(long length, LongFunction<List<DrillListener.Calls>> calls) {
+        long now = now();
+        if (now - progressShownAt >= SECOND) {
+            long since = now - progressShownAt;
+            progressShownAt = now;
+            listener.onProgress(new DrillListener.Progress(now, length, observed.primaries(), calls.apply(since)));
+        }
+    }
+
+    public LocalDeployment deployment() {
+        return deployment;
+    }
+
+    public ObservedShards observed() {
+        return observed;
+    }
+
+    public Placement placement() {
+        return placement;
+    }
+
+    /**
+     * Creates the loop that carries out a schedule.
+     *
+     * @param keySlots the slots in which the workload has keys
+     * @param calls how many calls have been answered until now
+     */
+    public FaultLoop faults(Schedule schedule, Set<Integer> keySlots, LongSupplier calls) {
+        return faults(schedule, keySlots, calls, null);
+    }
+
+    /** @param application the process that {@link FaultKind#PAUSE_APP} freezes; null if the schedule lacks that fault */
+    public FaultLoop faults(
+            Schedule schedule, Set<Integer> keySlots, LongSupplier calls, @Nullable LocalProcess application) {
+        FaultContext context =
+                new FaultContext(deployment, observed, placement, keySlots, guard, this::now, application);
+        return new FaultLoop(context, poller, schedule, calls, this::reportFault);
+    }
+
+    /** Injects the faults that are due, until the given time has passed and all faults are over. */
+    public void strike(FaultLoop faults, Duration length, Runnable meanwhile) throws InterruptedException {
+        while (now() < length.toNanos() || !faults.isDone()) {
+            observe();
+            faults.tick(now());
+            meanwhile.run();
+            pause();
+        }
+    }
+
+    /** Heals the remaining faults. Returns when the deployment has recovered, or the time for that is up. */
+    public void recover(FaultLoop faults) throws InterruptedException {
+        faults.healAll(now());
+        long patience = now() + PATIENCE_NANOS;
+        while (!poller.isWhole() && now() < patience) {
+            observe();
+            pause();
+        }
+    }
+
+    private void observe() {
+        poller.tick();
+        strayReplicas.tick();
+        if (addresses != null) {
+            addresses.tick(now());
+        }
+    }
+
+    public boolean isWhole() {
+        return poller.isWhole();
+    }
+
+    private static void pause() throws InterruptedException {
+        TimeUnit.NANOSECONDS.sleep(TICK_NANOS);
+    }
+
+    /** The servers and their settings that are not defaults, one line each. */
+    public List<String> description() {
+        List<String> lines = new ArrayList<>(
+                List.of(deployment.serverVersion(), shape() + ", and a proxy before each of them for faults of links"));
+        if (addresses != null) {
+            lines.add(addresses.description());
+        }
+        lines.addAll(deployment.nonDefaultSettings());
+        return lines;
+    }
+
+    private String shape() {
+        return switch (topology) {
+            case SENTINEL, ENDPOINT -> "1 primary, 2 replicas, 3 Sentinels, quorum 2";
+            case CLUSTER -> "a cluster of 3 shards, each of 1 primary and 1 replica";
+        };
+    }
+
+    /** How often another node became primary. */
+    public int failovers() {
+        return (int) observed.changes().stream()
+                .filter(change -> !change.from().equals(change.to()))
+                .count();
+    }
+
+    @Override
+    public void close() {
+        if (addresses != null) {
+            addresses.close();
+        }
+        poller.close();
+        deployment.close();
+    }
+}

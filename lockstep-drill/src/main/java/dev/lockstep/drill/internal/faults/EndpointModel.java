@@ -1,0 +1,34 @@
+package dev.lockstep.drill.internal.faults;
+
+import dev.lockstep.local.EndpointKind;
+import java.util.Map;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * How the address of a {@code DrillEndpoint} behaves.
+ *
+ * @param hasReader whether a second address leads to the replicas
+ * @param spreads whether the address spreads connections over all nodes, instead of following the primary
+ */
+public record EndpointModel(String id, EndpointKind kind, boolean hasReader, boolean spreads) {
+
+    /** Every model, by its id. */
+    private static final Map<String, EndpointModel> ALL = Stream.concat(
+                    Stream.of(EndpointKind.values()).map(kind -> new EndpointModel(kind.label(), kind, false, false)),
+                    Stream.of(
+                            new EndpointModel("elasticache-reader", EndpointKind.ELASTICACHE, true, false),
+                            new EndpointModel("service", EndpointKind.PLAIN, false, true)))
+            .collect(Collectors.toMap(EndpointModel::id, model -> model));
+
+    /** @throws IllegalArgumentException if there is no such model; the message lists the known ones */
+    public static EndpointModel of(String id) {
+        EndpointModel model = ALL.get(id);
+        if (model == null) {
+            throw new IllegalArgumentException(
+                    "Unknown endpoint '" + id + "'. Known are: " + String.join(", ", new TreeSet<>(ALL.keySet())));
+        }
+        return model;
+    }
+}

@@ -1,0 +1,170 @@
+package dev.lockstep.drill.internal.faults;
+
+import dev.lockstep.drill.DrillEndpoint;
+import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.local.EndpointKind;
+import io.lettuce.core.AbstractRedisClient;
+import io.lettuce.core.ClientOptions;
+import io.lettuce.core.MaintNotificationsConfig;
+import io.lettuce.core.ReadFrom;
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.TimeoutOptions;
+import io.lettuce.core.api.sync.RedisCommands;
+import io.lettuce.core.cluster.ClusterClientOptions;
+import io.lettuce.core.cluster.ClusterTopologyRefreshOptions;
+import io.lettuce.core.cluster.RedisClusterClient;
+import io.lettuce.core.cluster.RedisClusterURIUtil;
+import io.lettuce.core.cluster.api.StatefulRedisClusterConnection;
+import io.lettuce.core.cluster.api.sync.RedisClusterCommands;
+import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.masterreplica.MasterReplica;
+import io.lettuce.core.masterreplica.StatefulRedisMasterReplicaConnection;
+import io.lettuce.core.protocol.ProtocolVersion;
+import io.lettuce.core.resource.ClientResources;
+import java.net.URI;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Plain Lettuce's connections to a drilled deployment, as its documentation advises for it.
+ *
+ * @param primary calls the primaries
+ * @param replicas reads from replicas where it can
+ * @param settings the settings that are not defaults, one line each
+ */
+public record LettuceConnections(
+        RedisClusterCommands<String, String> primary,
+        RedisClusterCommands<String, String> replicas,
+        List<String> settings,
+        Runnable end) {
+
+    private static final String CLUSTER = "redis-cluster:";
+    private static final Duration REFRESH = Duration.ofSeconds(5);
+
+    /**
+     * @param timeout of each call
+     * @param resources are shut down together with the connections, and also if connecting fails
+     */
+    public static LettuceConnections open(String uri, Duration timeout, ClientResources resources) {
+        try {
+            return uri.startsWith(CLUSTER) ? cluster(uri, timeout, resources) : sentinel(uri, timeout, resources);
+        } catch (RuntimeException e) {
+            shutdown(resources);
+            throw e;
+        }
+    }
+
+    /** As {@link #open}, for one address, or for two of which the second leads to replicas. */
+    public static LettuceConnections behind(
+            DrillEndpoint endpoint, List<String> addresses, Duration timeout, ClientResources resources) {
+        RedisClient client = RedisClient.create(resources);
+        Runnable end = () -> {
+            shutdown(client);
+            shutdown(resources);
+        };
+        try {
+            List<RedisURI> uris = addresses.stream().map(RedisURI::create).toList();
+            uris.forEach(uri -> uri.setTimeout(timeout));
+            ClientOptions.Builder options = ClientOptions.builder().timeoutOptions(TimeoutOptions.enabled(timeout));
+            List<String> settings = new ArrayList<>(List.of(
+                    "RedisClient, one connection to each address",
+                    "timeout " + Words.duration(timeout),
+                    "TimeoutOptions.enabled"));
+            if (EndpointModel.of(endpoint.id()).kind() == EndpointKind.TWEMPROXY) {
+                options.protocolVersion(ProtocolVersion.RESP2)
+                        .maintNotificationsConfig(MaintNotificationsConfig.disabled());
+                uris.get(0).setLibraryName("");
+                uris.get(0).setLibraryVersion("");
+                settings.add("RESP2 and no greeting with CLIENT, at which the proxy would close the connection");
+            }
+            client.setOptions(options.build());
+            List<RedisCommands<String, String>> each =
+                    uris.stream().map(uri -> client.connect(uri).sync()).toList();
+            return new LettuceConnections(each.get(0), each.get(each.size() - 1), settings, end);
+        } catch (RuntimeException e) {
+            end.run();
+            throw e;
+        }
+    }
+
+    private static LettuceConnections sentinel(String address, Duration timeout, ClientResources resources) {
+        RedisURI uri = RedisURI.create(address);
+        uri.setTimeout(timeout);
+        RedisClient client = RedisClient.create(resources);
+        client.setOptions(ClientOptions.builder()
+                .timeoutOptions(TimeoutOptions.enabled(timeout))
+                .build());
+        try {
+            StatefulRedisMasterReplicaConnection<String, String> primary =
+                    MasterReplica.connect(client, StringCodec.UTF8, uri);
+            primary.setReadFrom(ReadFrom.MASTER);
+            StatefulRedisMasterReplicaConnection<String, String> replicas =
+                    MasterReplica.connect(client, StringCodec.UTF8, uri);
+            replicas.setReadFrom(ReadFrom.REPLICA_PREFERRED);
+            return new LettuceConnections(
+                    primary.sync(),
+                    replicas.sync(),
+                    List.of(
+                            "MasterReplica.connect, one connection with ReadFrom.MASTER and one with ReadFrom.REPLICA_PREFERRED",
+                            "timeout " + Words.duration(primary.getTimeout()),
+                            "TimeoutOptions.enabled"),
+                    () -> {
+                        primary.close();
+                        replicas.close();
+                        shutdown(client);
+                        shutdown(resources);
+                    });
+        } catch (RuntimeException e) {
+            shutdown(client);
+            throw e;
+        }
+    }
+
+    private static LettuceConnections cluster(String address, Duration timeout, ClientResources resources) {
+        List<RedisURI> uris = RedisClusterURIUtil.toRedisURIs(URI.create(address.replaceFirst(CLUSTER, "redis:")));
+        uris.forEach(uri -> uri.setTimeout(timeout));
+        RedisClusterClient client = RedisClusterClient.create(resources, uris);
+        client.setOptions(ClusterClientOptions.builder()
+                .timeoutOptions(TimeoutOptions.enabled(timeout))
+                .topologyRefreshOptions(ClusterTopologyRefreshOptions.builder()
+                        .enablePeriodicRefresh(REFRESH)
+                        .build())
+                .build());
+        try {
+            StatefulRedisClusterConnection<String, String> primary = client.connect(StringCodec.UTF8);
+            primary.setReadFrom(ReadFrom.MASTER);
+            StatefulRedisClusterConnection<String, String> replicas = client.connect(StringCodec.UTF8);
+            replicas.setReadFrom(ReadFrom.REPLICA_PREFERRED);
+            return new LettuceConnections(
+                    primary.sync(),
+                    replicas.sync(),
+                    List.of(
+                            "RedisClusterClient, one connection with ReadFrom.MASTER and one with ReadFrom.REPLICA_PREFERRED",
+                            "topology refresh every " + Words.duration(REFRESH)
+                                    + " and by every adaptive trigger (its default)",
+                            "timeout " + Words.duration(primary.getTimeout()),
+                            "TimeoutOptions.enabled"),
+                    () -> {
+                        primary.close();
+                        replicas.close();
+                        shutdown(client);
+                        shutdown(resources);
+                    });
+        } catch (RuntimeException e) {
+            shutdown(client);
+            throw e;
+        }
+    }
+
+    private static void shutdown(AbstractRedisClient client) {
+        client.shutdown(Duration.ZERO, Duration.ofSeconds(2));
+    }
+
+    private static void shutdown(ClientResources resources) {
+        // Without the quiet period, a cluster client that is refreshing its topology would complain.
+        resources.shutdown(200, 2_000, TimeUnit.MILLISECONDS).awaitUninterruptibly(5, TimeUnit.SECONDS);
+    }
+}

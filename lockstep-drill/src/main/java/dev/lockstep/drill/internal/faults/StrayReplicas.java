@@ -1,0 +1,45 @@
+package dev.lockstep.drill.internal.faults;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedisException;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.function.Consumer;
+
+/**
+ * Sends a replica that follows another shard's primary back to its own shard, as a cluster's operator would. That shard would
+ * otherwise have no replica. Redis does this itself only where replicas may migrate freely.
+ */
+final class StrayReplicas {
+    private final LocalDeployment deployment;
+    private final ObservedShards observed;
+    private final Consumer<String> progress;
+    private final Set<String> sent = new HashSet<>();
+
+    StrayReplicas(LocalDeployment deployment, ObservedShards observed, Consumer<String> progress) {
+        this.deployment = deployment;
+        this.observed = observed;
+        this.progress = progress;
+    }
+
+    /** Call this regularly. */
+    void tick() {
+        Set<String> strays = Set.copyOf(observed.strays());
+        sent.retainAll(strays);
+        for (String stray : strays) {
+            if (!sent.contains(stray)) {
+                observed.primaryId(observed.shardOf(stray)).ifPresent(primary -> send(stray, primary));
+            }
+        }
+    }
+
+    private void send(String stray, String primary) {
+        try {
+            deployment.server(stray).command("CLUSTER", "REPLICATE", primary);
+            sent.add(stray);
+            progress.accept(observed.label(stray) + " followed another shard: told to follow its own again");
+        } catch (LocalRedisException e) {
+            // The node is down, or does not know that primary yet. The next tick tries again.
+        }
+    }
+}

@@ -1,0 +1,52 @@
+package dev.lockstep.drill.internal.report;
+
+import dev.lockstep.drill.Throughput;
+import java.util.Arrays;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+
+/** Counts the calls of one client or cache by the quarter of a second in which they ended. */
+public final class CallBuckets {
+
+    /** What is counted, as in {@link Throughput}. */
+    public enum Series {
+        READS,
+        WRITES,
+        FAILED,
+        VIOLATIONS,
+        UNCONFIRMED
+    }
+
+    private static final long NANOS = 250_000_000;
+
+    private final Map<Series, int[]> counts = new EnumMap<>(Series.class);
+    private final int size;
+
+    public CallBuckets(long lengthNanos) {
+        size = (int) (lengthNanos / NANOS) + 1;
+    }
+
+    /** A moment before or after the drill counts for the first or the last bucket. */
+    public void count(Series series, long atNanos) {
+        buckets(series)[(int) Math.max(0, Math.min(size - 1, atNanos / NANOS))]++;
+    }
+
+    public Throughput throughput() {
+        return new Throughput(
+                NANOS,
+                of(Series.READS),
+                of(Series.WRITES),
+                of(Series.FAILED),
+                of(Series.VIOLATIONS),
+                of(Series.UNCONFIRMED));
+    }
+
+    private List<Integer> of(Series series) {
+        return Arrays.stream(buckets(series)).boxed().toList();
+    }
+
+    private int[] buckets(Series series) {
+        return counts.computeIfAbsent(series, unused -> new int[size]);
+    }
+}

@@ -1,0 +1,284 @@
+package dev.lockstep.drill.internal.report;
+
+import dev.lockstep.drill.DatabaseResult;
+import dev.lockstep.drill.DrillResult;
+import dev.lockstep.drill.FaultWindow;
+import dev.lockstep.drill.NodeLane;
+import dev.lockstep.drill.Throughput;
+import dev.lockstep.drill.Verdict;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Collectors;
+
+/** The timeline of a drill as one SVG: the faults, each node's states, and the calls of each client or cache. */
+public final class TimelinePicture {
+    private static final double LANES = 40;
+    private static final double BANDS = 30;
+    private static final double LANE = 24;
+    private static final double CHART = 118;
+    private static final double CHART_GAP = 46;
+    private static final int NAME = 14;
+    private static final double LINE = 15;
+
+    /** The calls of one client or cache over time. */
+    record Chart(String name, Verdict.Kind verdict, Throughput calls) {}
+
+    private final List<FaultWindow> faults;
+    private final List<NodeLane> nodes;
+    private final List<Chart> charts;
+    private final long length;
+    private final Markup svg = new Markup();
+    private final double chartsTop;
+    private final double bottom;
+    private final TimeAxis axis;
+
+    private TimelinePicture(List<FaultWindow> faults, List<NodeLane> nodes, List<Chart> charts, long length) {
+        this.faults = faults;
+        this.nodes = nodes;
+        this.charts = charts;
+        this.length = length;
+        this.chartsTop = LANES + nodes.size() * LANE + 30;
+        this.bottom = chartsTop + charts.size() * (CHART + CHART_GAP) - 8;
+        this.axis = new TimeAxis(svg, length, bottom);
+    }
+
+    public static String of(DrillResult result) {
+        List<Chart> charts = result.clients().stream()
+                .map(client -> new Chart(client.name(), client.verdict().kind(), client.throughput()))
+                .toList();
+        return new TimelinePicture(result.faults(), result.nodes(), charts, result.lengthNanos()).draw();
+    }
+
+    public static String of(DatabaseResult result) {
+        List<Chart> charts = result.caches().stream()
+                .map(cache -> new Chart(cache.name(), cache.verdict().kind(), cache.throughput()))
+                .toList();
+        return new TimelinePicture(result.faults(), result.nodes(), charts, result.lengthNanos()).draw();
+    }
+
+    private String draw() {
+        svg.add(
+                "<svg id=\"timeline\" viewBox=\"0 0 %.0f %.0f\" role=\"img\" aria-label=\"Timeline of the drill\""
+                        + " data-left=\"%.0f\" data-right=\"%.0f\" data-length=\"%.0f\" data-bucket=\"%d\" font-size=\"12.5\">",
+                TimeAxis.WIDTH, bottom + 26, TimeAxis.LEFT, TimeAxis.RIGHT, length / 1e6, bucketMillis());
+        svg.add("<defs><pattern id=\"hatch\" width=\"6\" height=\"6\" patternUnits=\"userSpaceOnUse\""
+                + " patternTransform=\"rotate(45)\"><line x1=\"0\" y1=\"0\" x2=\"0\" y2=\"6\" stroke=\"var(--card)\""
+                + " stroke-width=\"2.4\" stroke-opacity=\".55\"/></pattern></defs>");
+        axis.draw();
+        faults();
+        for (int i = 0; i < nodes.size(); i++) {
+            lane(nodes.get(i), LANES + i * LANE);
+        }
+        int peak = charts.stream().mapToInt(TimelinePicture::peak).max().orElse(1);
+        for (int i = 0; i < charts.size(); i++) {
+            chart(charts.get(i), chartsTop + i * (CHART + CHART_GAP), Math.max(1, peak));
+        }
+        svg.add(
+                "<line id=\"hair\" y1=\"30\" y2=\"%.0f\" stroke=\"var(--soft)\" style=\"display:none\"/></svg>",
+                bottom);
+        return svg.toString();
+    }
+
+    private long bucketMillis() {
+        return charts.get(0).calls().bucketNanos() / 1_000_000;
+    }
+
+    private void faults() {
+        for (int i = 0; i < faults.size(); i++) {
+            FaultWindow fault = faults.get(i);
+            double from = axis.x(fault.fromNanos());
+            double healed = Math.max(axis.x(fault.healedNanos()), from + 1.5);
+            double settled = Math.max(axis.x(fault.settledNanos()), healed);
+            svg.add("<g><title>%s</title>", fault.text());
+            axis.band(BANDS, from, healed, "var(--fault-fill)");
+            axis.band(BANDS, healed, settled, "var(--settle-fill)");
+            svg.add(
+                    "<line x1=\"%.1f\" x2=\"%.1f\" y1=\"22\" y2=\"%.1f\" stroke=\"var(--fault)\" stroke-width=\"1.2\"/>",
+                    from, from, bottom);
+            double badge = axis.badge(from, i + 1);
+            svg.add("</g>");
+            label(i, badge);
+        }
+    }
+
+    /** The fault in words, where the next badge leaves room for it. */
+    private void label(int index, double badge) {
+        FaultWindow fault = faults.get(index);
+        double next = index + 1 < faults.size() ? axis.x(faults.get(index + 1).fromNanos()) : TimeAxis.RIGHT;
+        if (next - badge > 26 + fault.text().length() * 6.1) {
+            svg.add("<text x=\"%.1f\" y=\"17\">%s</text>", badge + 14, fault.text());
+        }
+    }
+
+    private void lane(NodeLane lane, double y) {
+        svg.add("<text x=\"%.0f\" y=\"%.1f\" text-anchor=\"end\">%s</text>", TimeAxis.LEFT - 12, y + 15, lane.name());
+        for (NodeLane.Span span : lane.spans()) {
+            double from = axis.x(span.fromNanos());
+            double width = Math.max(0.8, axis.x(span.toNanos()) - from);
+            boolean down = span.state() == NodeLane.State.DOWN;
+            svg.add(
+                    "<rect x=\"%.1f\" y=\"%.1f\" width=\"%.1f\" height=\"%.1f\" rx=\"2.5\" fill=\"" + fill(span.state())
+                            + "\" data-lane=\"%s\" data-from=\"%.0f\" data-to=\"%.0f\"><title>%s</title></rect>",
+                    from,
+                    down ? y + 9.5 : y + 3,
+                    width,
+                    down ? 3.0 : 16.0,
+                    lane.name() + " " + word(span.state()),
+                    span.fromNanos() / 1e6,
+                    span.toNanos() / 1e6,
+                    lane.name() + ": " + word(span.state()) + ", " + Words.at(span.fromNanos()) + " to "
+                            + Words.at(span.toNanos()));
+            if (span.state() == NodeLane.State.CATCHING_UP
+                    || span.state() == NodeLane.State.OUSTED
+                    || span.state() == NodeLane.State.SILENT) {
+                svg.add(
+                        "<rect x=\"%.1f\" y=\"%.1f\" width=\"%.1f\" height=\"16\" rx=\"2.5\" fill=\"url(#hatch)\""
+                                + " pointer-events=\"none\"/>",
+                        from, y + 3, width);
+            }
+        }
+    }
+
+    static String fill(NodeLane.State state) {
+        return switch (state) {
+            case PRIMARY -> "var(--primary)";
+            case OUSTED -> "var(--ousted)";
+            case REPLICA -> "var(--replica)";
+            case CATCHING_UP -> "var(--catching)";
+            case SILENT -> "var(--silent)";
+            case DOWN -> "var(--down)";
+        };
+    }
+
+    static String word(NodeLane.State state) {
+        return switch (state) {
+            case PRIMARY -> "primary";
+            case OUSTED -> "ousted primary";
+            case REPLICA -> "replica";
+            case CATCHING_UP -> "catching up";
+            case SILENT -> "silent";
+            case DOWN -> "down";
+        };
+    }
+
+    private static int peak(Chart chart) {
+        Throughput throughput = chart.calls();
+        int peak = 0;
+        for (int i = 0; i < throughput.reads().size(); i++) {
+            peak = Math.max(
+                    peak, throughput.reads().get(i) + throughput.writes().get(i));
+        }
+        return peak;
+    }
+
+    private void chart(Chart chart, double top, int peak) {
+        Throughput calls = chart.calls();
+        double bottom = top + CHART;
+        double scale = (CHART - 22) / peak;
+        svg.add(
+                "<g data-name=\"%s\" data-reads=\"%s\" data-writes=\"%s\" data-failed=\"%s\" data-violations=\"%s\">",
+                chart.name(),
+                list(calls.reads()),
+                list(calls.writes()),
+                list(calls.callsFailed()),
+                list(calls.violations()));
+        List<String> name = lines(chart.name());
+        for (int i = 0; i < name.size(); i++) {
+            svg.add(
+                    "<text x=\"%.0f\" y=\"%.1f\" text-anchor=\"end\" font-weight=\"650\" style=\"fill:var(--ink)\">%s</text>",
+                    TimeAxis.LEFT - 12, top + 16 + i * LINE, name.get(i));
+        }
+        double below = (name.size() - 1) * LINE;
+        String verdict = chart.verdict().name();
+        svg.add(
+                "<text x=\"%.0f\" y=\"%.1f\" text-anchor=\"end\" font-size=\"11.5\" font-weight=\"700\" style=\"fill:var("
+                        + colour(chart.verdict()) + ")\">%s</text>",
+                TimeAxis.LEFT - 12,
+                top + 33 + below,
+                verdict);
+        svg.add(
+                "<text x=\"%.0f\" y=\"%.1f\" text-anchor=\"end\" font-size=\"11\">%s</text>",
+                TimeAxis.LEFT - 12,
+                bottom - scale * peak + 4 + 22 + below,
+                Words.number(peak * 1_000L / bucketMillis()) + "/s");
+        area(calls.writes(), calls.reads(), bottom, scale, "var(--read)");
+        area(calls.writes(), List.of(), bottom, scale, "var(--write)");
+        svg.add(
+                "<line x1=\"%.0f\" x2=\"%.0f\" y1=\"%.1f\" y2=\"%.1f\" stroke=\"var(--faint)\" stroke-opacity=\".6\"/>",
+                TimeAxis.LEFT, TimeAxis.RIGHT, bottom, bottom);
+        marks(calls, top, bottom);
+        svg.add("</g>");
+    }
+
+    /** Splits a long name into two lines. */
+    private static List<String> lines(String name) {
+        int end = name.length() <= NAME ? -1 : name.lastIndexOf(' ', NAME);
+        return end < 0 ? List.of(name) : List.of(name.substring(0, end), name.substring(end + 1));
+    }
+
+    private static String colour(Verdict.Kind kind) {
+        return switch (kind) {
+            case VALID -> "--good";
+            case INVALID -> "--bad";
+            case UNKNOWN -> "--unknown";
+        };
+    }
+
+    private static String list(List<Integer> numbers) {
+        return numbers.stream().map(String::valueOf).collect(Collectors.joining(","));
+    }
+
+    /** Draws calls over time as steps, so that the curve drops to zero exactly where a stall begins and rises where it ends. */
+    private void area(List<Integer> lower, List<Integer> upper, double bottom, double scale, String fill) {
+        StringBuilder path = new StringBuilder();
+        long bucket = bucketMillis() * 1_000_000;
+        for (int i = 0; i < lower.size(); i++) {
+            double y = bottom - scale * (lower.get(i) + (upper.isEmpty() ? 0 : upper.get(i)));
+            String from = String.format(Locale.ROOT, "%.1f", axis.x(i * bucket));
+            String to = String.format(Locale.ROOT, "%.1f", axis.x((i + 1) * bucket));
+            String height = String.format(Locale.ROOT, "%.1f", y);
+            path.append(i == 0 ? "M" + from + " " + bottom + "L" : "L").append(from + " " + height + "L" + to + " ");
+            path.append(height);
+        }
+        svg.add("<path d=\"%s L%.1f %.1fZ\" fill=\"" + fill + "\"/>", path.toString(), TimeAxis.RIGHT, bottom);
+    }
+
+    /** Failed calls and unconfirmed writes below the axis, broken promises above the calls. */
+    private void marks(Throughput calls, double top, double bottom) {
+        long bucket = bucketMillis() * 1_000_000;
+        double width = axis.x(bucket) - TimeAxis.LEFT;
+        List<Integer> failures = calls.callsFailed();
+        for (int i = 0; i < failures.size(); i++) {
+            double x = axis.x(i * bucket);
+            double depth = below(x, width, bottom + 1, failures.get(i), "var(--bad)", "calls failed");
+            below(x, width, bottom + 1 + depth, calls.unconfirmed().get(i), "var(--catching)", Words.UNCONFIRMED);
+            int broken = calls.violations().get(i);
+            if (broken > 0) {
+                double middle = axis.x(i * bucket + bucket / 2);
+                double size = Math.min(7, 2.6 + Math.sqrt(broken) * 0.5);
+                svg.add(
+                        "<path d=\"M%.1f %.1fl%.1f %.1fl-%.1f %.1fl-%.1f -%.1fz\" fill=\"var(--bad)\"><title>%d broken"
+                                + " promises</title></path>",
+                        middle, top + 8 - size, size, size, size, size, size, size, broken);
+            }
+        }
+    }
+
+    /** A mark that grows with the number; returns its height. */
+    private double below(double x, double width, double top, int count, String fill, String what) {
+        if (count == 0) {
+            return 0;
+        }
+        double height = 2 + Math.min(14, 2.2 * Math.sqrt(count));
+        svg.add(
+                "<rect x=\"%.1f\" y=\"%.1f\" width=\"%.1f\" height=\"%.1f\" fill=\"" + fill
+                        + "\" fill-opacity=\".65\"><title>%d %s</title></rect>",
+                x,
+                top,
+                Math.max(1.5, width - 0.5),
+                height,
+                count,
+                what);
+        return height;
+    }
+}

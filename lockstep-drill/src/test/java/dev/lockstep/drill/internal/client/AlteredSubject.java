@@ -1,0 +1,52 @@
+package dev.lockstep.drill.internal.client;
+
+import java.util.List;
+import java.util.function.UnaryOperator;
+
+/** Plain Lettuce in sessions that do something wrong. */
+final class AlteredSubject implements Subject {
+    private final LettuceSubject lettuce;
+    private final String name;
+    private final UnaryOperator<Session> alteration;
+
+    AlteredSubject(Context context, String name, UnaryOperator<Session> alteration) {
+        this.lettuce = new LettuceSubject(context);
+        this.name = name;
+        this.alteration = alteration;
+    }
+
+    @Override
+    public Session session(Actor actor) {
+        return alteration.apply(lettuce.session(actor));
+    }
+
+    @Override
+    public String name() {
+        return name;
+    }
+
+    @Override
+    public List<String> settings() {
+        return lettuce.settings();
+    }
+
+    @Override
+    public CallOutcome outcome(RuntimeException failure) {
+        return lettuce.outcome(failure);
+    }
+
+    @Override
+    public List<ReportedRollback> rollbacks() {
+        return lettuce.rollbacks();
+    }
+
+    @Override
+    public long readsByReplica() {
+        return lettuce.readsByReplica();
+    }
+
+    @Override
+    public void close() {
+        lettuce.close();
+    }
+}

@@ -1,0 +1,105 @@
+package dev.lockstep.drill.internal.copy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lettuce.core.cluster.SlotHash;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+class CopyWorkloadTest {
+
+    private static final int ENOUGH = 5_000;
+
+    private static List<CopyWrite> writes(boolean tagged, long seed) {
+        CopyWorkload workload = new CopyWorkload(tagged, seed, 0);
+        return Stream.generate(workload::next).limit(ENOUGH).toList();
+    }
+
+    private static String text(List<CopyWrite> writes) {
+        return writes.stream()
+                .map(write -> write.name()
+                        + write.words()
+                        + write.parts().stream().map(CopyWrite::words).toList())
+                .collect(Collectors.joining("\n"));
+    }
+
+    private static Set<Integer> slots(CopyWrite write) {
+        Set<Integer> slots = new HashSet<>();
+        Stream.concat(Stream.of(write), write.parts().stream())
+                .flatMap(each -> each.words().stream())
+                .filter(CopyWrite.Word::isKey)
+                .forEach(word -> slots.add(SlotHash.getSlot(word.text())));
+        return slots;
+    }
+
+    @Test
+    void isTheSameForTheSameSeedOnly() {
+        assertThat(text(writes(true, 7))).isEqualTo(text(writes(true, 7)));
+        assertThat(text(writes(true, 7))).isNotEqualTo(text(writes(true, 8)));
+    }
+
+    @Test
+    void staysInOneSlotWhereTheSourceIsAClusterAndElsewhereDoesNot() {
+        assertThat(writes(true, 7)).allMatch(write -> slots(write).size() == 1);
+        assertThat(writes(false, 7).stream().filter(write -> slots(write).size() > 1))
+                .extracting(CopyWrite::name)
+                .contains("LMOVE", "RENAME", "MULTI", "EVAL", "SUNIONSTORE", "SMOVE", "COPY", "BITOP", "ZRANGESTORE");
+    }
+
+    private static Map<String, String> beginning(int source) {
+        CopyWorkload workload = new CopyWorkload(true, 7, source);
+        return IntStream.range(0, 10_000)
+                .mapToObj(workload::first)
+                .flatMap(List::stream)
+                .filter(write -> write.name().equals("SET") && write.words().size() == 2)
+                .collect(Collectors.toMap(
+                        CopyWrite::someKey, write -> write.words().get(1).text()));
+    }
+
+    @Test
+    void givesAnotherSourceOtherKeysAndOtherValues() {
+        Map<String, String> first = beginning(0);
+        Map<String, String> second = beginning(1);
+        assertThat(first.keySet()).anyMatch(key -> !second.containsKey(key));
+        assertThat(second.keySet()).anyMatch(key -> !first.containsKey(key)).anyMatch(first::containsKey);
+        assertThat(second).allSatisfy((key, value) -> assertThat(first.get(key)).isNotEqualTo(value));
+        CopyWorkload other = new CopyWorkload(true, 7, 1);
+        Set<String> pushed = writes(true, 7).stream()
+                .flatMap(write -> write.pushed().stream())
+                .collect(Collectors.toSet());
+        assertThat(Stream.generate(other::next).limit(ENOUGH))
+                .noneMatch(write -> write.pushed().stream().anyMatch(pushed::contains));
+    }
+
+    @Test
+    void makesEveryConsumerBeforeItReads() {
+        CopyWorkload workload = new CopyWorkload(true, 7, 0);
+        Set<String> made = IntStream.range(0, 1_000)
+                .mapToObj(workload::first)
+                .flatMap(List::stream)
+                .filter(write -> write.words().get(0).text().equals("CREATECONSUMER"))
+                .map(write -> write.someKey() + " " + write.words().get(3).text())
+                .collect(Collectors.toSet());
+        assertThat(Stream.generate(workload::next)
+                        .limit(ENOUGH)
+                        .filter(write -> write.name().equals("XREADGROUP"))
+                        .map(write ->
+                                write.someKey() + " " + write.words().get(2).text()))
+                .isNotEmpty()
+                .allMatch(made::contains);
+    }
+
+    @Test
+    void pushesNoElementTwice() {
+        List<String> pushed = new ArrayList<>();
+        writes(false, 7).forEach(write -> pushed.addAll(write.pushed()));
+        assertThat(pushed).hasSizeGreaterThan(500).doesNotHaveDuplicates();
+    }
+}

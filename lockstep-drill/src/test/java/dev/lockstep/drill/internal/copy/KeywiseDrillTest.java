@@ -1,0 +1,104 @@
+package dev.lockstep.drill.internal.copy;
+
+import static dev.lockstep.drill.CopyDrillSettings.Kind.CLUSTER;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import dev.lockstep.drill.CopyDrillSettings;
+import dev.lockstep.drill.CopyDrillSettings.Changes;
+import dev.lockstep.drill.CopyFault;
+import dev.lockstep.drill.internal.copy.CopyPlan.Strike;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+/** The plan and the judges of a drill without PSYNC. */
+class KeywiseDrillTest {
+
+    @Test
+    void everySeedHasAllFaultsThatItsSourceAllows() {
+        List<Integer> clusters = new ArrayList<>();
+        for (int seed = 1; seed <= 20; seed++) {
+            CopyPlan plan = CopyPlan.of(CopyDrillSettings.random(seed).withoutPsync(Changes.EVENTS));
+            List<CopyFault> expected = new ArrayList<>(Collections.nCopies(10, CopyFault.BREAK_FEED));
+            expected.addAll(List.of(CopyFault.FLUSH_SOURCE, CopyFault.KILL_COPIER));
+            if (plan.source() == CLUSTER) {
+                clusters.add(seed);
+                expected.addAll(Collections.nCopies(2, CopyFault.MOVE_SOURCE_SLOTS));
+            } else {
+                expected.add(CopyFault.SWAP_SOURCE);
+            }
+            if (seed % 2 == 1) {
+                expected.add(CopyFault.KILL_SOURCE);
+            }
+            assertThat(plan.strikes()).extracting(Strike::fault).containsExactlyInAnyOrderElementsOf(expected);
+            assertThat(plan.refusal()).isEqualTo(new SourceWithoutPsync(Changes.EVENTS, seed % 2 == 0));
+        }
+        assertThat(clusters).containsExactly(1, 2, 7, 8, 13, 14, 19, 20);
+    }
+
+    @Test
+    void refusesSettingsThatItWouldIgnore() {
+        CopyDrillSettings usual = CopyDrillSettings.random(1);
+        assertThatIllegalArgumentException()
+                .isThrownBy(() -> usual.between(CLUSTER, null).withoutPsync(Changes.NONE))
+                .withMessageContaining("leave them out");
+        assertThatIllegalArgumentException()
+                .isThrownBy(() -> usual.withoutPsync(Changes.NONE).withFaults(EnumSet.of(CopyFault.KILL_COPIER)))
+                .withMessageContaining("leave them out");
+        assertThatIllegalArgumentException()
+                .isThrownBy(() -> usual.withFaults(EnumSet.of(CopyFault.BREAK_FEED)))
+                .withMessageContaining("got break-feed");
+        assertThatIllegalArgumentException()
+                .isThrownBy(() -> Changes.parse("gossip"))
+                .withMessageContaining("tracking, events or none");
+    }
+
+    @Test
+    void aCopierMustSayThatItGoesTheWayThatWasAskedFor() {
+        SourceWithoutPsync refusal = new SourceWithoutPsync(Changes.TRACKING, true);
+        String tracking = "CLIENT TRACKING tells which keys change";
+        assertThat(refusal.judge(List.of(tracking)).found()).isZero();
+        assertThat(refusal.judge(List.of(tracking, "Nothing tells which keys change"))
+                        .found())
+                .isOne();
+        assertThat(refusal.judge(List.of()).found()).isOne();
+    }
+
+    /** What the reader finds in these values of witness:1, to which writes 1 and 101 went. */
+    private static List<String> wrong(boolean failover, String... values) {
+        try (KnownValues knownValues = new KnownValues(failover)) {
+            for (int i = 0; i < 150; i++) {
+                knownValues.next();
+            }
+            List.of(values).forEach(value -> knownValues.see(1, value));
+            return knownValues.finding().evidence();
+        }
+    }
+
+    @Test
+    void theReaderAcceptsOnlyWholeValuesThatWereWrittenToThatKey() {
+        assertThat(wrong(false, "", "1 1", "", "1 1", "101 101")).isEmpty();
+        for (String value : List.of("1", "1 101", "1 1 1 1", "2 2", "201 201", "WRONGTYPE")) {
+            assertThat(wrong(true, value))
+                    .containsExactly("witness:1 was [" + value + "] in the target, and never in the source");
+        }
+    }
+
+    @Test
+    void aValueMayGoBackOnlyInADrillWithAFailover() {
+        assertThat(wrong(true, "101 101", "1 1")).isEmpty();
+        assertThat(wrong(false, "101 101", "", "1 1")).containsExactly("witness:1 went back from write 101 to write 1");
+    }
+
+    @Test
+    void timesOfExpiryMayDifferOnlyByTheSlack() {
+        var source = Map.of("key", new CopyContents.Held("string", 5_000, List.of("v")));
+        var target = Map.of("key", new CopyContents.Held("string", 5_100, List.of("v")));
+        assertThat(CopyJudge.differences(source, target, 100)).isEmpty();
+        assertThat(CopyJudge.differences(source, target, 99)).containsOnlyKeys("key");
+    }
+}

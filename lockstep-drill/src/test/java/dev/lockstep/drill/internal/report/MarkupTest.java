@@ -1,0 +1,13 @@
+package dev.lockstep.drill.internal.report;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+
+class MarkupTest {
+
+    @Test
+    void escapesWhatIsNotMarkup() {
+        assertThat(Markup.escaped("<a href=\"x\">&")).isEqualTo("&lt;a href=&quot;x&quot;&gt;&amp;");
+    }
+}
