@@ -55,7 +55,7 @@ class ArchitectureTest {
             "watch",
             "Watch Http",
             "topology nearcache sync drill doctor cli local",
-            "TopologyWatcher Drill CopyDrill DatabaseDrill Application Sync Verify Observation Asker Deadline Flow NodeProxy"
+            "TopologyWatcher ClientExecution CopyExecution DatabaseExecution CacheProgram Sync Verify Observation Asker Deadline Flow NodeProxy"
                     + " ClientProgram Certificates RepeatedComparison WatcherLoop TopologyMonitor Load LoadRun LoadProgress Restore FolderCheck Backup BackupAge VerifyCommand Until AcceptOption");
 
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
@@ -78,13 +78,12 @@ class ArchitectureTest {
                     + " `file`, `source`, `outlet`, `spool`, `server`, `command`, `rdb`, `key`, `trouble`.";
     private static final String SYNC_JOBS =
             "The jobs of `sync` do not name each other: `preflight`, `psync`, `keywise`, `load`, `backup`.";
-    private static final DescribedPredicate<JavaClass> SYNC_WORDS = describe(
-            "an exception, an enum, a record or an interface of sync's API",
-            type -> type.getPackageName().equals("dev.lockstep.sync")
-                    && (type.isEnum()
-                            || type.isRecord()
-                            || type.isInterface()
-                            || type.isAssignableTo(Throwable.class)));
+    private static final DescribedPredicate<JavaClass> SYNC_WORDS = wordsOf("dev.lockstep.sync");
+    private static final String DRILL_ROOMS =
+            "No other module names `dev.lockstep.drill.internal`. Each of its packages uses only"
+                    + " itself and those named after it: `client`, `copy`, `database`, `faults`, `report`.";
+    private static final String DRILLS = "The drills do not name each other: `client`, `copy`, `database`.";
+    private static final DescribedPredicate<JavaClass> DRILL_WORDS = wordsOf("dev.lockstep.drill");
     private static final String SYNC_API = "Sync SyncSettings SyncListener SyncProgress SyncException SyncMeters"
             + " Preflight Proof CutOver Existing Verify VerifyListener VerifyProgress VerifyResult Difference Part"
             + " Load LoadListener LoadResult Backup BackupListener BackupListing BackupState Restore FileCheck FolderCheck";
@@ -183,13 +182,9 @@ class ArchitectureTest {
                 () -> roomsKeepTheirOrder(
                         CLIENT_ROOMS, CLIENT_WORDS.or(resideInAPackage("dev.lockstep.client.lettuce"))));
         rules.put(SYNC_ROOMS, () -> roomsKeepTheirOrder(SYNC_ROOMS, SYNC_WORDS));
-        rules.put(
-                SYNC_JOBS,
-                () -> slices().matching("dev.lockstep.sync.internal.(*)")
-                        .that(describe("are jobs", job -> quoted(SYNC_JOBS).contains(job.getNamePart(1))))
-                        .should()
-                        .notDependOnEachOther()
-                        .check(CODE));
+        rules.put(SYNC_JOBS, holds(apart("dev.lockstep.sync.internal", SYNC_JOBS)));
+        rules.put(DRILL_ROOMS, () -> roomsKeepTheirOrder(DRILL_ROOMS, DRILL_WORDS));
+        rules.put(DRILLS, holds(apart("dev.lockstep.drill.internal", DRILLS)));
         rules.put(
                 "The API of `sync` is a fixed list of types. Its other public types outside `internal` are deprecated, and `dev.lockstep.sync` hides none.",
                 () -> assertThat(CODE.stream()
@@ -203,12 +198,13 @@ class ArchitectureTest {
                                 .map(JavaClass::getSimpleName))
                         .containsExactlyInAnyOrderElementsOf(words(SYNC_API)));
         rules.put(
-                "No package cycles, except that internal packages may name the exceptions, enums and records of their API; in `sync` also its interfaces.",
+                "No package cycles, except that internal packages may name the exceptions, enums and records of their API; in `sync` and `drill` also its interfaces.",
                 holds(slices().matching("dev.lockstep.(**)")
                         .should()
                         .beFreeOfCycles()
                         .ignoreDependency(resideInAPackage("dev.lockstep.client.internal.."), CLIENT_WORDS)
-                        .ignoreDependency(resideInAPackage("dev.lockstep.sync.internal.."), SYNC_WORDS)));
+                        .ignoreDependency(resideInAPackage("dev.lockstep.sync.internal.."), SYNC_WORDS)
+                        .ignoreDependency(resideInAPackage("dev.lockstep.drill.internal.."), DRILL_WORDS)));
         rules.put(
                 "No more than 10 files of a module name each other in a circle.",
                 () -> SourceGraph.ofModules()
@@ -305,6 +301,24 @@ class ArchitectureTest {
                                     resideInAnyPackage(allowed).or(others))))
                     .check(CODE);
         }
+    }
+
+    /** The packages that the rule quotes do not name each other. */
+    private static ArchRule apart(String house, String rule) {
+        return slices().matching(house + ".(*)")
+                .that(describe("are in the rule", room -> quoted(rule).contains(room.getNamePart(1))))
+                .should()
+                .notDependOnEachOther();
+    }
+
+    private static DescribedPredicate<JavaClass> wordsOf(String api) {
+        return describe(
+                "an exception, an enum, a record or an interface of " + api,
+                type -> type.getPackageName().equals(api)
+                        && (type.isEnum()
+                                || type.isRecord()
+                                || type.isInterface()
+                                || type.isAssignableTo(Throwable.class)));
     }
 
     private static Runnable holds(ArchRule rule) {
