@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.cli.Child;
 import dev.lockstep.cli.Run;
+import dev.lockstep.drill.internal.faults.SlotOwners;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
@@ -18,7 +19,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Collections;
 import java.util.Comparator;
@@ -157,7 +157,7 @@ class BackupCampaignIT {
                         .filter(one -> one != primary)
                         .findFirst()
                         .orElseThrow();
-                int[] owners = portOfEachSlot();
+                int[] owners = SlotOwners.ports(source.primary(0));
                 List<Integer> slots = IntStream.range(slot, slot + 200)
                         .filter(each -> owners[each] == primary.port())
                         .boxed()
@@ -209,25 +209,10 @@ class BackupCampaignIT {
     }
 
     private void noteShards() {
-        int[] owners = portOfEachSlot();
+        int[] owners = SlotOwners.ports(source.primary(0));
         shardOfList.add(IntStream.range(0, WriteHistory.LISTS)
                 .map(list -> owners[KeySlot.of(WriteHistory.key(list).getBytes(StandardCharsets.UTF_8))])
                 .toArray());
-    }
-
-    /** Asks once, since a question for each slot would make the load last minutes. */
-    private int[] portOfEachSlot() {
-        int[] ports = new int[KeySlot.COUNT];
-        for (Object each : (List<?>) source.primary(0).command("CLUSTER", "SLOTS")) {
-            List<?> range = (List<?>) each;
-            Object port = ((List<?>) range.get(2)).get(1);
-            Arrays.fill(ports, number(range.get(0)), number(range.get(1)) + 1, number(port));
-        }
-        return ports;
-    }
-
-    private static int number(Object reply) {
-        return ((Long) reply).intValue();
     }
 
     private String check(WriteHistory history, BitSet atTheEnd, Instant began, Instant ended) {
