@@ -312,13 +312,11 @@ class ArchitectureTest {
     }
 
     private static DescribedPredicate<JavaClass> wordsOf(String api) {
-        return describe(
-                "an exception, an enum, a record or an interface of " + api,
-                type -> type.getPackageName().equals(api)
-                        && (type.isEnum()
-                                || type.isRecord()
-                                || type.isInterface()
-                                || type.isAssignableTo(Throwable.class)));
+        return describe("an exception, an enum, a record or an interface of " + api, named -> {
+            JavaClass type = named.getBaseComponentType(); // or an array of them
+            return type.getPackageName().equals(api)
+                    && (type.isEnum() || type.isRecord() || type.isInterface() || type.isAssignableTo(Throwable.class));
+        });
     }
 
     private static Runnable holds(ArchRule rule) {
