@@ -1,32 +1,13 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.copier.CopyEvents;
-import dev.lockstep.sync.internal.copy.CutOverRun;
-import dev.lockstep.sync.internal.copy.ShardCopies;
-import dev.lockstep.sync.internal.copy.SourcePause;
-import dev.lockstep.sync.internal.copy.SourceWatch;
-import dev.lockstep.sync.internal.copy.TargetPreparation;
-import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.CopyRecord;
-import dev.lockstep.sync.internal.outlet.LeaseKeeper;
-import dev.lockstep.sync.internal.preflight.CopyWay;
-import dev.lockstep.sync.internal.preflight.KnownDeployment;
+import dev.lockstep.sync.internal.copy.RunningCopy;
 import dev.lockstep.sync.internal.preflight.PreflightRun;
 import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.source.PsyncOffer;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import java.time.Duration;
-import java.util.Deque;
-import java.util.Iterator;
-import java.util.Optional;
-import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Keeps one deployment equal to another: copies all data of the source to the target, and then every change, until it is stopped.
@@ -42,24 +23,8 @@ import org.slf4j.LoggerFactory;
  * killed, at any moment, the same copy resumes when it is started again. Its spool folder spares it a full copy. Thread-safe.
  */
 public final class Sync implements AutoCloseable {
-    /* The keeper takes the target's lease for this process, and renews it. Each source shard has a spool, and a thread that copies
-     * it. One event loop does nothing but fill the spools. */
-
-    private static final Logger LOG = LoggerFactory.getLogger(Sync.class);
-    private static final long LOOK_MILLIS = 20;
-
-    private final long started = System.nanoTime();
-
-    private final ServerAccess source;
-
-    private final LeaseKeeper keeper;
-    private final CopyContext context;
-    private final SyncSettings settings;
-    private final ShardCopies lanes;
-    private final @Nullable SourceWatch watch;
-
-    /** Closes what the constructor opened, last first. */
-    private final Deque<Runnable> closers;
+    private final long started;
+    private final RunningCopy copy;
 
     /** Names the source of a copy. {@link From#to} names the target. */
     public static From from(Deployment source) {
@@ -81,67 +46,19 @@ public final class Sync implements AutoCloseable {
         }
     }
 
-    private Sync(SyncSettings settings, Deque<Runnable> closers) throws InterruptedException {
-        this.settings = settings;
-        this.closers = closers;
-        NetworkThreads threads = opened(NetworkThreads.start(), NetworkThreads::close);
-        this.source = opened(ServerAccess.open(settings.source(), threads, "lockstep-source"), ServerAccess::close);
-        ServerAccess target =
-                opened(ServerAccess.open(settings.target(), threads, "lockstep-target"), ServerAccess::close);
-        PreflightRun checks = new PreflightRun(source, target, settings.options(), System::currentTimeMillis);
-        PsyncOffer offer = checks.offer();
-        checks.require(offer);
-        CopyEvents events = new CopyEvents(settings.options().listener);
-        this.context = new CopyContext(
-                target,
-                settings.source().toString(),
-                settings.options(),
-                events::leftOut,
-                System::nanoTime,
-                System::currentTimeMillis);
-        KnownDeployment known = checks.checkOtherCopies();
-        this.keeper = opened(LeaseKeeper.start(context), LeaseKeeper::close);
-        if (keeper.memory().lanes().isEmpty()
-                || !known.isSourceOf(keeper.memory())) { // a copy that resumes checks each write
-            checks.checkMapping(offer);
-        }
-        TargetPreparation preparation = new TargetPreparation(context, events, known);
-        CopyRecord memory = preparation.prepare(keeper.memory());
-        try {
-            // A copy in the other direction may have begun at the same time.
-            checks.checkOtherCopies();
-        } catch (SyncException | OperatorNeededException e) {
-            preparation.undo(memory);
-            throw e;
-        }
-        this.lanes = opened(new ShardCopies(source, context, events), ShardCopies::close);
-        CopyWay way = checks.way(offer, memory);
-        if (way.isKeywise()) {
-            lanes.beginKeywise(way);
-        } else {
-            Optional.ofNullable(way.obstacle(context.own())).ifPresent(obstacle -> LOG.warn("{}", obstacle));
-            lanes.resume(memory.lanes());
-        }
-        this.watch = lanes.isSharded() && !way.isKeywise()
-                ? opened(SourceWatch.start(lanes, context), SourceWatch::close)
-                : null;
-    }
-
-    private <T> T opened(T resource, Consumer<T> close) {
-        closers.push(() -> close.accept(resource));
-        return resource;
+    private Sync(SyncSettings settings) throws InterruptedException {
+        this.started = System.nanoTime();
+        this.copy = RunningCopy.start(
+                settings.source(), settings.target(), settings.options(), System::nanoTime, System::currentTimeMillis);
     }
 
     static Sync start(SyncSettings settings) {
-        Deque<Runnable> closers = new ConcurrentLinkedDeque<>();
         try {
-            return new Sync(settings, closers);
+            return new Sync(settings);
         } catch (InterruptedException e) {
-            runAll(closers.iterator());
             Thread.currentThread().interrupt();
             throw new SyncException("Interrupted before the copy began", e);
         } catch (RuntimeException e) {
-            runAll(closers.iterator());
             throw SyncException.atStart(e);
         }
     }
@@ -159,7 +76,7 @@ public final class Sync implements AutoCloseable {
 
     /** The current progress. */
     public SyncProgress progress() {
-        return new SyncProgress(Duration.ofNanos(System.nanoTime() - started), lanes.progress());
+        return new SyncProgress(Duration.ofNanos(System.nanoTime() - started), copy.progress());
     }
 
     /**
@@ -172,16 +89,7 @@ public final class Sync implements AutoCloseable {
      * @throws SyncException if the copy has ended; the message says why
      */
     public boolean awaitInStep(Duration bound) throws InterruptedException {
-        BooleanSupplier inStep = lanes.inStep(bound);
-        long until = System.nanoTime() + bound.toNanos();
-        while (!inStep.getAsBoolean()) {
-            throwFailure();
-            if (System.nanoTime() - until > 0) {
-                return false;
-            }
-            Thread.sleep(LOOK_MILLIS);
-        }
-        return true;
+        return copy.awaitInStep(bound);
     }
 
     /**
@@ -190,10 +98,10 @@ public final class Sync implements AutoCloseable {
      * @param every the time between two reports
      * @throws SyncException why the copy has ended
      */
-    public void await(Duration every, Consumer<SyncProgress> told) throws InterruptedException {
+    public void await(Duration every, Consumer<SyncProgress> reports) throws InterruptedException {
         while (true) {
-            throwFailure();
-            told.accept(progress());
+            copy.throwFailure();
+            reports.accept(progress());
             Thread.sleep(every.toMillis());
         }
     }
@@ -211,75 +119,16 @@ public final class Sync implements AutoCloseable {
      * within 10 s, or after {@code hold} if that had begun. After a success only {@link #close} is left to do.
      *
      * @param hold how long the source's writes stay paused afterwards; at least 10 s
-     * @param told receives a line for the user at each step
+     * @param steps receives a line for the user at each step
      * @throws SyncException if the cut-over was called off, or the copy has ended
      */
-    public CutOver cutOver(Duration hold, Proof proof, Consumer<String> told) throws InterruptedException {
-        CutOverRun.Copy copy = new CutOverRun.Copy() {
-            @Override
-            public void awaitInStep() throws InterruptedException {
-                boolean inStep = false;
-                while (!inStep) {
-                    inStep = Sync.this.awaitInStep(settings.target().timeout());
-                }
-            }
-
-            @Override
-            public void end() {
-                endLanes();
-            }
-        };
-        SourcePause pause = new SourcePause(source, !settings.options().writesStopped, System::nanoTime);
-        CutOverRun run = new CutOverRun(lanes, keeper, context, copy, pause, told);
-        boolean done = false;
-        try (pause) {
-            CutOver end = run.run(proof, hold);
-            done = end.done();
-            return end;
-        } catch (OperatorNeededException e) {
-            throw e.forUser();
-        } finally {
-            if (done) {
-                closers.push(run::close);
-            } else {
-                run.close();
-            }
-        }
-    }
-
-    private void throwFailure() {
-        try {
-            keeper.throwFailure();
-            lanes.throwFailure();
-            if (watch != null) {
-                watch.throwFailure();
-            }
-        } catch (OperatorNeededException e) {
-            throw e.forUser();
-        }
+    public CutOver cutOver(Duration hold, Proof proof, Consumer<String> steps) throws InterruptedException {
+        return copy.cutOver(hold, proof, steps);
     }
 
     /** Stops the copy after the transactions in flight are committed. It can be started again from there. */
     @Override
     public void close() {
-        runAll(closers.iterator());
-    }
-
-    private void endLanes() {
-        if (watch != null) {
-            watch.close();
-        }
-        lanes.close();
-    }
-
-    /** Runs all of them, even if one throws. */
-    private static void runAll(Iterator<Runnable> closers) {
-        if (closers.hasNext()) {
-            try {
-                closers.next().run();
-            } finally {
-                runAll(closers);
-            }
-        }
+        copy.close();
     }
 }

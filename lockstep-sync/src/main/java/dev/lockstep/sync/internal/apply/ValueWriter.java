@@ -5,11 +5,12 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.RestoreCommand;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
@@ -109,10 +110,19 @@ public final class ValueWriter {
         }
     }
 
+    /** @throws OperatorNeededException if the target cannot hold the value; the message names the key */
     private CommandWords replacing(Value value) {
+        byte[] key = value.key().bytes();
         byte[] payload = value.payload();
-        return payload == null
-                ? CommandWords.of(ascii("UNLINK"), value.key().bytes())
-                : RestoreCommand.of(value.key(), payload, value.expireAt(), context);
+        if (payload == null) {
+            return CommandWords.of(ascii("UNLINK"), key);
+        }
+        byte[] at = ascii(Long.toString(Math.max(0, value.expireAt())));
+        try {
+            byte[] form = DumpPayload.forTarget(payload, context.targetFormat(), context.losses(), context.leftOut());
+            return CommandWords.of(ascii("RESTORE"), key, at, form, ascii("REPLACE"), ascii("ABSTTL"));
+        } catch (OperatorNeededException e) {
+            throw new OperatorNeededException("The " + value.key() + " cannot be copied: " + e.getMessage(), e);
+        }
     }
 }

@@ -2,13 +2,13 @@ package dev.lockstep.sync.internal.copier;
 
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.util.ArrayDeque;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** The current progress of one source shard's copy. The copy's thread writes it, and any thread may read it. */
-public final class ShardProgress implements CopyProgress {
+public final class ShardProgress {
 
     private static final long SAMPLE_EVERY = 50_000_000;
     private static final long MILLI = 1_000_000;
@@ -43,8 +43,6 @@ public final class ShardProgress implements CopyProgress {
 
     private boolean reportedEmptySource;
     private long unitsOfSession;
-    private long setbacks;
-    private @Nullable RuntimeException failure;
 
     /** @param clock monotonic nanoseconds */
     public ShardProgress(String shard, LongSupplier clock, CopyEvents events) {
@@ -53,7 +51,6 @@ public final class ShardProgress implements CopyProgress {
         this.events = events;
     }
 
-    @Override
     public void phase(ShardRecord.Phase recorded) {
         SyncProgress.Phase next = switch (recorded) {
             case COPY -> SyncProgress.Phase.FULL_COPY;
@@ -74,7 +71,6 @@ public final class ShardProgress implements CopyProgress {
     }
 
     /** So many bytes and keys of the snapshot are copied. */
-    @Override
     public synchronized void snapshot(long bytes, long total, long copiedKeys) {
         snapshotBytes = bytes;
         snapshotTotal = total;
@@ -89,7 +85,6 @@ public final class ShardProgress implements CopyProgress {
      * @param sessionUnits how many units this session has applied
      * @return for how long the target has lacked something, in milliseconds
      */
-    @Override
     public synchronized long stream(long held, long frontier, long end, long sessionUnits) {
         long now = clock.getAsLong();
         if (samples.isEmpty()
@@ -111,10 +106,22 @@ public final class ShardProgress implements CopyProgress {
         return lagMillis;
     }
 
+    /** A copy key by key has read a key because the source reported a change of it. */
+    public synchronized void changeRead() {
+        units++;
+    }
+
+    /** A copy key by key has read a value in a round. That stands for the snapshot, until the copy is live. */
+    public synchronized void valueRead(int bytes) {
+        if (phase != SyncProgress.Phase.LIVE) {
+            keys++;
+            snapshotBytes += bytes;
+        }
+    }
+
     /** As {@link #stream}, for a copy key by key, whose offsets count the bytes of the names of changed keys. */
-    public synchronized void marks(long done, long all, long changes, long waitedMillis) {
+    public synchronized void marks(long done, long all, long waitedMillis) {
         reportedTrouble = phase == SyncProgress.Phase.LIVE ? "" : reportedTrouble;
-        units = changes;
         advance(done, all, waitedMillis * MILLI, clock.getAsLong());
     }
 
@@ -135,14 +142,12 @@ public final class ShardProgress implements CopyProgress {
     }
 
     /** Reports a failure that may pass. */
-    @Override
-    public void setback(String why) {
+    void setback(String why) {
         boolean changed;
         synchronized (this) {
             changed = !why.equals(reportedTrouble);
             reportedTrouble = why;
             trouble = why;
-            setbacks++;
         }
         if (changed) {
             events.send(listener -> listener.hindered(shard, why));
@@ -150,7 +155,6 @@ public final class ShardProgress implements CopyProgress {
     }
 
     /** The source holds no key, though the target does. The listener hears of that once, until the copy next reports a phase. */
-    @Override
     public void sourceIsEmpty() {
         boolean isNew;
         synchronized (this) {
@@ -162,38 +166,21 @@ public final class ShardProgress implements CopyProgress {
         }
     }
 
-    /** Counts the failures so far. */
-    public synchronized long setbacks() {
-        return setbacks;
-    }
-
     /** How much has been applied so far, of the snapshot and of the stream. */
-    @Override
     public synchronized long applied() {
         return applied + snapshotBytes;
     }
 
-    @Override
-    public void ended(@Nullable RuntimeException why) {
-        RuntimeException seen = why == null ? null : OperatorNeededException.forUser(why);
-        synchronized (this) {
-            failure = seen;
-        }
-        if (seen != null) {
-            events.send(listener -> listener.ended(shard, seen));
-        }
-    }
-
-    public synchronized @Nullable RuntimeException failure() {
-        return failure;
+    void ended(RuntimeException why) {
+        events.send(listener -> listener.ended(shard, why));
     }
 
     public SyncProgress.Lane now() {
-        return now("");
+        return now(phase -> "");
     }
 
-    /** @param otherTrouble is shown unless the copy has reported a trouble itself */
-    public synchronized SyncProgress.Lane now(String otherTrouble) {
+    /** @param otherTrouble what else stalls the copy in a phase; shown unless the copy has reported a trouble itself */
+    public synchronized SyncProgress.Lane now(Function<SyncProgress.Phase, String> otherTrouble) {
         long lag = switch (phase) {
             case CONNECTING, FULL_COPY -> lagMillis;
             case CATCH_UP, LIVE -> behindSince == null ? 0 : (clock.getAsLong() - behindSince) / MILLI;
@@ -209,10 +196,6 @@ public final class ShardProgress implements CopyProgress {
                 end,
                 units,
                 lag,
-                trouble.isEmpty() ? otherTrouble : trouble);
-    }
-
-    public synchronized SyncProgress.Phase phase() {
-        return phase;
+                trouble.isEmpty() ? otherTrouble.apply(phase) : trouble);
     }
 }

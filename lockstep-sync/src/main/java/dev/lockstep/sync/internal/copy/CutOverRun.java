@@ -3,12 +3,16 @@ package dev.lockstep.sync.internal.copy;
 import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.sync.internal.copier.Copier;
+import dev.lockstep.sync.internal.copy.CutOverDecision.Calm;
+import dev.lockstep.sync.internal.copy.CutOverDecision.Step;
+import dev.lockstep.sync.internal.copy.SourcePause.PausedAt;
+import dev.lockstep.sync.internal.keywise.KeywiseCopy;
+import dev.lockstep.sync.internal.keywise.WriteCounts;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.EarlyProof;
-import dev.lockstep.sync.internal.outlet.LeaseKeeper;
+import dev.lockstep.sync.internal.server.Shards;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
 import java.time.Duration;
@@ -19,96 +23,103 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
-/** Ends a copy: pauses the source's writes, applies the rest, runs the proof, and hands the target over. */
-public final class CutOverRun implements AutoCloseable {
-    /* Every write that the source acknowledged is at or below the offsets that were read after the pause began. So a target that
-     * has reached them holds everything. The proof checks that before anything is removed.
-     *
-     * An early proof relies on the stream to name every change. A setback of a lane, or a new history of the source, may leave a gap
-     * in that. So either one voids what was compared before. */
+/** Ends a copy by the steps that {@link CutOverDecision} chooses. Serves once. Confined to one thread. */
+final class CutOverRun implements AutoCloseable {
 
-    private static final Logger LOG = LoggerFactory.getLogger(CutOverRun.class);
-    private static final Duration DRAIN = Duration.ofSeconds(30);
-    private static final long LOOK_MILLIS = 1;
-    private static final int COMPARISONS = 3;
+    private static final long POLL_MILLIS = 1;
 
-    /** The running copy. */
-    public interface Copy {
-        /** Returns when the target has caught up. */
-        void awaitInStep() throws InterruptedException;
-
-        /** Stops all lanes, and prevents new ones. */
-        void end();
-    }
-
-    private final ShardCopies lanes;
-    private final LeaseKeeper keeper;
+    private final RunningCopy copy;
+    private final Copier copier;
     private final CopyContext context;
-    private final Copy copy;
     private final SourcePause pause;
-    private final Consumer<String> told;
+    private final Proof proof;
+    private final Consumer<String> steps;
     private final HandOver handOver;
-    private EarlyProof.@Nullable Comparison comparison;
-    private boolean keysLeft;
 
-    /** @param told receives a line for the user at each step */
-    public CutOverRun(
-            ShardCopies lanes,
-            LeaseKeeper keeper,
-            CopyContext context,
-            Copy copy,
-            SourcePause pause,
-            Consumer<String> told) {
-        this.lanes = lanes;
-        this.keeper = keeper;
-        this.context = context;
+    private int comparisons;
+    private EarlyProof.@Nullable Comparison comparison;
+
+    /** The state when the early comparison began; null without one. */
+    private @Nullable Calm calm;
+
+    private Map<String, Long> writesBefore = Map.of();
+    private List<PausedAt> positions = List.of();
+    private long setbacksBefore;
+
+    /** Says what the target lacks, as text for the user; null if it has everything. */
+    private Supplier<@Nullable String> lacking = () -> null;
+
+    /** @param steps receives a line for the user at each step */
+    CutOverRun(RunningCopy copy, SourcePause pause, Proof proof, Consumer<String> steps) {
         this.copy = copy;
+        this.copier = copy.copier();
+        this.context = copy.context();
         this.pause = pause;
-        this.told = told;
-        this.handOver = new HandOver(keeper, context);
+        this.proof = proof;
+        this.steps = steps;
+        this.handOver = new HandOver(copy.keeper(), context);
     }
 
-    /** What must stay the same from the beginning of an early comparison to the end of the cut-over. */
-    private record Calm(long setbacks, Map<String, String> histories) {}
-
-    public CutOver run(Proof proof, Duration hold) throws InterruptedException {
-        copy.awaitInStep();
+    CutOver run(Duration hold) throws InterruptedException {
+        awaitInStep();
         pause.checkSentinels();
-        for (int attempt = 1; pause.pauses() && proof instanceof EarlyProof early; attempt++) {
-            Calm before = calm();
-            EarlyProof.Comparison begun = early.begin(context.touched(), context.target(), told);
-            comparison = begun;
-            if (begun == null) {
-                break;
+        Step step = Step.COMPARE_EARLY;
+        while (true) {
+            switch (step) {
+                case COMPARE_EARLY -> step = compareEarly();
+                case PAUSE -> step = pause();
+                case APPLY_THE_REST, APPLY_THE_PINGS -> step = apply(step);
+                case COMPARE -> step = compare();
+                case END_COPY -> step = endCopy();
+                case HAND_OVER -> {
+                    return handOver(hold);
+                }
+                case REPORT_UNEQUAL -> {
+                    return new CutOver(false, positions.isEmpty() ? Duration.ZERO : pause.elapsed(), Duration.ZERO);
+                }
             }
-            told.accept("Comparing while writes go on ...");
-            begun.compareAll();
-            copy.awaitInStep();
-            connect();
-            if (!begun.narrow()) {
-                return new CutOver(false, Duration.ZERO, Duration.ZERO);
-            }
-            String lost = calm().equals(before) ? begun.lostTrack() : "a failure interrupted the copy";
-            if (lost == null) {
-                connect(); // a server may have closed a connection during the rounds
-                return paused(begun::holds, proof, hold, before);
-            }
-            if (attempt == COMPARISONS) {
-                throw new SyncException(
-                        "The comparison began " + COMPARISONS + " times, and each time lost track of"
-                                + " the keys that changed; last because " + lost
-                                + ". No write was paused, and the copy is"
-                                + " unchanged. Try again, or add --compare-paused to compare everything while writes are paused");
-            }
-            told.accept("The comparison begins again, because " + lost + ".");
-            closeComparison();
-            copy.awaitInStep();
         }
-        connect();
-        return paused(proof, proof, hold, null);
+    }
+
+    private void awaitInStep() throws InterruptedException {
+        while (!copy.awaitInStep(context.patience())) {
+            // however long it takes
+        }
+    }
+
+    private Step compareEarly() throws InterruptedException {
+        Calm before = calmNow();
+        EarlyProof.Comparison begun = pause.pauses() && proof instanceof EarlyProof early
+                ? early.begin(context.touched(), context.target(), steps)
+                : null;
+        comparison = begun;
+        calm = begun == null ? null : before;
+        if (begun == null) {
+            return Step.PAUSE;
+        }
+        steps.accept("Comparing while writes go on ...");
+        begun.compareAll();
+        awaitInStep();
+        connect(); // now, so that no keys change for that long between the last round and the pause
+        boolean mayBeEqual = begun.narrow();
+        String lostTrack = calmNow().equals(before) ? begun.lostTrack() : "a failure interrupted the copy";
+        Step next = CutOverDecision.afterEarlyComparison(++comparisons, mayBeEqual, lostTrack);
+        if (next == Step.COMPARE_EARLY) {
+            steps.accept("The comparison begins again, because " + lostTrack + ".");
+            closeComparison();
+            awaitInStep();
+        }
+        return next;
+    }
+
+    private Calm calmNow() {
+        Map<String, String> histories = new HashMap<>();
+        for (Shard shard : copy.source().shards()) {
+            Position position = Shards.position(shard);
+            histories.put(shard.name(), position == null ? "" : position.history());
+        }
+        return new Calm(copier.setbacks(), histories);
     }
 
     private void connect() throws InterruptedException {
@@ -116,147 +127,89 @@ public final class CutOverRun implements AutoCloseable {
         handOver.connect();
     }
 
-    private Calm calm() {
-        Map<String, String> histories = new HashMap<>();
-        for (Shard shard : lanes.shards()) {
-            Node primary = shard.primary();
-            Position position = primary == null ? null : primary.position();
-            histories.put(shard.name(), position == null ? "" : position.history());
-        }
-        return new Calm(lanes.setbacks(), histories);
-    }
-
-    /**
-     * @param afresh compares everything, if the target fails during the hand-over
-     * @param since null if the proof compares everything, too
-     */
-    private CutOver paused(Proof proof, Proof afresh, Duration hold, @Nullable Calm since) throws InterruptedException {
-        told.accept(
+    private Step pause() throws InterruptedException {
+        connect(); // a server may have closed a connection during an early comparison
+        steps.accept(
                 pause.pauses()
                         ? "Pausing writes at all primaries of the source ..."
                         : "Checking that nobody writes to the source ...");
-        Map<String, Long> writes = writeCounts();
-        List<SourcePause.PausedAt> stands = pause.begin();
-        if (since != null
-                && stands.stream()
-                        .anyMatch(at -> !at.history().equals(since.histories().get(at.shard())))) {
-            throw new SyncException("A primary of the source was replaced while the two were compared. The source"
-                    + " takes writes again, and the copy is unchanged; start the cut-over again");
+        writesBefore = writeCounts();
+        positions = pause.begin();
+        Step next = CutOverDecision.afterPause(calm, positions);
+        if (copier instanceof KeywiseCopy keywise) {
+            CompletableFuture<Void> settled = keywise.settled();
+            lacking = () ->
+                    settled.isDone() && !settled.isCompletedExceptionally() ? null : "Keys still waited to be copied";
+        } else {
+            lacking = () -> CutOverDecision.lacking(positions, copier.progress());
         }
-        drain(lanes.isKeywise() ? unsettled(lanes.settled()) : missing(stands));
+        return next;
+    }
+
+    private Step apply(Step step) throws InterruptedException {
+        long since = context.now();
+        while (true) {
+            String lacks = lacking.get();
+            if (lacks != null) {
+                pause.check();
+                copy.throwFailure();
+            }
+            Step next =
+                    CutOverDecision.whileApplying(step, lacks, pause.pauses(), Duration.ofNanos(context.now() - since));
+            if (next != step) {
+                return next;
+            }
+            Thread.sleep(POLL_MILLIS);
+        }
+    }
+
+    private Step compare() throws InterruptedException {
         handOver.awaitReplicas();
-        told.accept(
-                "The target holds all that was acknowledged. Comparing" + (since == null ? "" : " the rest") + " ...");
-        long setbacks = since == null ? lanes.setbacks() : since.setbacks();
-        boolean equal = proof.holds();
-        checkUnwritten(writes);
-        stands = pause.checkNow();
-        throwFailure();
-        checkUndisturbed(setbacks);
-        if (!equal) {
-            return new CutOver(false, pause.elapsed(), Duration.ZERO);
-        }
-        Supplier<@Nullable String> rest = lanes.isKeywise() ? () -> null : missing(stands);
-        drain(rest);
-        copy.end();
-        lanes.throwFailure();
-        checkUndisturbed(setbacks);
-        if (rest.get() != null) {
-            throw new SyncException(
-                    "The copy ended before the cut-over was done. The source takes writes again; start it again");
-        }
+        steps.accept(
+                "The target holds all that was acknowledged. Comparing" + (calm == null ? "" : " the rest") + " ...");
+        setbacksBefore = calm == null ? copier.setbacks() : calm.setbacks();
+        boolean equal = comparison == null ? proof.holds() : comparison.holds();
+        String writtenTo = writtenTo();
+        positions = pause.checkNow();
+        copy.throwFailure();
+        return CutOverDecision.afterComparison(equal, writtenTo, copier.setbacks() != setbacksBefore);
+    }
+
+    private Step endCopy() throws InterruptedException {
+        copier.close();
+        copier.throwFailure();
         pause.checkNow();
-        checkUnwritten(writes);
+        return CutOverDecision.afterEndOfCopy(lacking.get(), writtenTo(), copier.setbacks() != setbacksBefore);
+    }
+
+    private CutOver handOver(Duration hold) throws InterruptedException {
         handOver.removeRecords(
-                stands.stream().map(stand -> lanes.numberOf(stand.shard())).toList(), afresh, pause::check);
-        keysLeft = true;
-        if (since == null) {
-            removeKeys();
+                positions.stream().map(at -> copier.numberOf(at.shard())).toList(), proof, pause::check);
+        if (calm == null) { // a short cut-over puts this off until the application can go on
+            handOver.removeTheRest();
         }
         Duration held = pause.hold(hold);
         return new CutOver(true, pause.elapsed(), held);
     }
 
+    /** A primary of the source that has run a write since the pause began; null if none has. */
+    private @Nullable String writtenTo() {
+        return writeCounts().entrySet().stream()
+                .filter(now -> !now.getValue().equals(writesBefore.get(now.getKey())))
+                .map(Map.Entry::getKey)
+                .findFirst()
+                .orElse(null);
+    }
+
     /** Empty if a pause keeps the writes away. */
     private Map<String, Long> writeCounts() {
-        return pause.pauses() ? Map.of() : lanes.writeCounts();
-    }
-
-    private void checkUnwritten(Map<String, Long> before) {
-        writeCounts().forEach((primary, count) -> {
-            if (!count.equals(before.get(primary))) {
-                throw new SyncException("A client has written to " + primary + " of the source during the cut-over;"
-                        + " expected no write (--writes-stopped). The copy is unchanged. Stop all writers, and start"
-                        + " the cut-over again");
-            }
-        });
-    }
-
-    /** A lane's progress does not change while it has lost the target, so only its setbacks show that. */
-    private void checkUndisturbed(long setbacks) {
-        if (lanes.setbacks() != setbacks) {
-            throw new SyncException(
-                    "The target was lost for a moment while it was compared, or something else hindered the"
-                            + " copy; expected that nothing did. The source takes writes again; see that the servers of the target"
-                            + " keep running, and start again");
-        }
-    }
-
-    private void throwFailure() {
-        keeper.throwFailure();
-        lanes.throwFailure();
-    }
-
-    /** @param lacking says what the target lacks, as text for the user; null if it has everything */
-    private void drain(Supplier<@Nullable String> lacking) throws InterruptedException {
-        long since = context.now();
-        for (String missing = lacking.get(); missing != null; missing = lacking.get()) {
-            pause.check();
-            throwFailure();
-            if (pause.pauses() && context.now() - since > DRAIN.toNanos()) {
-                throw new SyncException(missing + " " + DRAIN.toSeconds()
-                        + " s after writes were paused. The source takes writes again, and the copy is"
-                        + " unchanged; try again when it lags less");
-            }
-            Thread.sleep(LOOK_MILLIS);
-        }
-    }
-
-    private static Supplier<@Nullable String> unsettled(CompletableFuture<Void> settled) {
-        return () -> settled.isDone() && !settled.isCompletedExceptionally() ? null : "Keys still waited to be copied";
-    }
-
-    private Supplier<@Nullable String> missing(List<SourcePause.PausedAt> stands) {
-        return () -> missingNow(stands);
-    }
-
-    private @Nullable String missingNow(List<SourcePause.PausedAt> stands) {
-        List<SyncProgress.Lane> now = lanes.progress();
-        for (SourcePause.PausedAt stand : stands) {
-            SyncProgress.Lane lane = now.stream()
-                    .filter(each -> each.shard().equals(stand.shard()))
-                    .findFirst()
-                    .orElse(null);
-            if (lane == null || lane.phase() != SyncProgress.Phase.LIVE) {
-                return "The copy of shard " + stand.shard() + " was not live";
-            }
-            if (lane.applied() < stand.offset()) {
-                return "The target still lacked " + (stand.offset() - lane.applied()) + " bytes of shard "
-                        + stand.shard();
-            }
-        }
-        return null;
-    }
-
-    private void removeKeys() throws InterruptedException {
-        keysLeft = false;
         try {
-            handOver.removeTheRest();
+            return pause.pauses() ? Map.of() : WriteCounts.of(copy.source());
         } catch (RetryLaterException e) {
-            throw new SyncException(
-                    "The target holds everything, but its keys " + context.own().prefix() + "* could not be removed: "
-                            + e.getMessage() + ". The source takes writes again; start the copy again",
-                    e);
+            throw new SyncException("The source's writes could not be counted: " + e.getMessage() + ". Try again", e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new SyncException("Interrupted while the source's writes were counted", e);
         }
     }
 
@@ -267,27 +220,11 @@ public final class CutOverRun implements AutoCloseable {
         }
     }
 
-    /** Does what a short cut-over has put off until the application could go on. */
+    /** Does what a short cut-over has put off. */
     @Override
     public void close() {
         try (handOver) {
             closeComparison();
-            if (keysLeft) {
-                keysLeft = false;
-                handOver.removeTheRest();
-            }
-        } catch (RetryLaterException | RuntimeException e) {
-            warnOfKeys(String.valueOf(e.getMessage()));
-        } catch (InterruptedException e) {
-            warnOfKeys("it was interrupted");
-            Thread.currentThread().interrupt();
         }
-    }
-
-    private void warnOfKeys(String why) {
-        LOG.warn(
-                "The target may still have keys {}*, which are no longer used; delete them. Their removal failed: {}",
-                context.own().prefix(),
-                why);
     }
 }

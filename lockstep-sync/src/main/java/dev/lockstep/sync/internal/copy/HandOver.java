@@ -21,6 +21,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Turns the target from a copy into a deployment of its own, by removing the copy's keys. Confined to one thread at a time. */
 final class HandOver implements AutoCloseable {
@@ -30,12 +32,16 @@ final class HandOver implements AutoCloseable {
      *
      * The target may lose its data during or after the comparison. So the canaries are checked before the records are removed. */
 
+    private static final Logger LOG = LoggerFactory.getLogger(HandOver.class);
     private static final int ATTEMPTS = 3;
 
     private final LeaseKeeper keeper;
     private final CopyContext context;
     private @Nullable TargetNodes connected;
     private boolean forgotten;
+
+    /** Whether the records are gone, and nobody has tried to remove the other own keys yet. */
+    private boolean keysLeft;
 
     HandOver(LeaseKeeper keeper, CopyContext context) {
         this.keeper = keeper;
@@ -90,11 +96,16 @@ final class HandOver implements AutoCloseable {
                 replicated.await(context::now);
             });
         } catch (RetryLaterException e) {
-            throw new SyncException(
-                    "The target holds everything, but its keys " + context.own().prefix() + "* could not be removed: "
-                            + e.getMessage() + ". The source takes writes again; start the copy again",
-                    e);
+            throw notRemoved(e);
         }
+        keysLeft = true;
+    }
+
+    private SyncException notRemoved(RetryLaterException why) {
+        return new SyncException(
+                "The target holds everything, but its keys " + context.own().prefix() + "* could not be removed: "
+                        + why.getMessage() + ". The source takes writes again; start the copy again",
+                why);
     }
 
     private static boolean stillHolds(Proof proof) throws InterruptedException {
@@ -109,7 +120,16 @@ final class HandOver implements AutoCloseable {
     }
 
     /** Removes all other own keys. Temporary keys do not outlast their transaction. */
-    void removeTheRest() throws RetryLaterException, InterruptedException {
+    void removeTheRest() throws InterruptedException {
+        try {
+            unlinkOwnKeys();
+        } catch (RetryLaterException e) {
+            throw notRemoved(e);
+        }
+    }
+
+    private void unlinkOwnKeys() throws RetryLaterException, InterruptedException {
+        keysLeft = false;
         withRetries(ATTEMPTS, primaries -> {
             ReplicaWait replicated = ReplicaWait.by(primaries, context);
             ServerConnection records = primaries.records().connection();
@@ -140,7 +160,7 @@ final class HandOver implements AutoCloseable {
                 step.run(primaries());
                 return;
             } catch (RetryLaterException e) {
-                close();
+                disconnect();
                 if (attempt == attempts) {
                     throw e;
                 }
@@ -155,7 +175,7 @@ final class HandOver implements AutoCloseable {
                 primaries.check();
                 return primaries;
             } catch (RetryLaterException e) { // a server may close a connection that rests
-                close();
+                disconnect();
             }
         }
         primaries = context.connect();
@@ -189,8 +209,31 @@ final class HandOver implements AutoCloseable {
                         + " data; expected all that the copy has written there. The source takes writes again; start the copy again");
     }
 
+    /** Removes the own keys that a short cut-over has left until the application could go on. */
     @Override
     public void close() {
+        try {
+            if (keysLeft) {
+                unlinkOwnKeys();
+            }
+        } catch (RetryLaterException | RuntimeException e) {
+            warnOfKeys(String.valueOf(e.getMessage()));
+        } catch (InterruptedException e) {
+            warnOfKeys("it was interrupted");
+            Thread.currentThread().interrupt();
+        } finally {
+            disconnect();
+        }
+    }
+
+    private void warnOfKeys(String why) {
+        LOG.warn(
+                "The target may still have keys {}*, which are no longer used; delete them. Their removal failed: {}",
+                context.own().prefix(),
+                why);
+    }
+
+    private void disconnect() {
         if (connected != null) {
             connected.close();
             connected = null;

@@ -4,7 +4,8 @@ import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.psync.RunningImports;
-import dev.lockstep.sync.internal.psync.ShardNumbers;
+import dev.lockstep.sync.internal.psync.ShardCopy;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -21,35 +22,35 @@ import org.slf4j.LoggerFactory;
  * Supervises the copies of a Redis Cluster's shards: starts one for each new shard, and restarts all when the order between their
  * streams is lost. Runs on a thread of its own.
  */
-public final class SourceWatch implements AutoCloseable {
+public final class SourceWatch {
 
     private static final Logger LOG = LoggerFactory.getLogger(SourceWatch.class);
     private static final long LOOK_MILLIS = 300;
     private static final long REST_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-    private final ShardCopies lanes;
+    private final ShardCopies copies;
+    private final ServerAccess source;
     private final CopyContext context;
     private final Thread thread;
     private volatile @Nullable RuntimeException failure;
 
-    private SourceWatch(ShardCopies lanes, CopyContext context) {
-        this.lanes = lanes;
+    SourceWatch(ShardCopies copies, ServerAccess source, CopyContext context) {
+        this.source = source;
+        this.copies = copies;
         this.context = context;
         this.thread = new Thread(this::watch, "lockstep-source-watch");
         thread.setDaemon(true);
     }
 
-    public static SourceWatch start(ShardCopies lanes, CopyContext context) {
-        SourceWatch watch = new SourceWatch(lanes, context);
-        watch.thread.start();
-        return watch;
+    void start() {
+        thread.start();
     }
 
     private void watch() {
         try {
             while (true) {
                 Thread.sleep(LOOK_MILLIS);
-                String lost = lanes.custody().lost();
+                String lost = copies.lostOrder();
                 if (lost != null) {
                     startOver(lost);
                 }
@@ -65,15 +66,15 @@ public final class SourceWatch implements AutoCloseable {
 
     /** A shard without slots may be about to become another one's replica. */
     private void joinNew() throws InterruptedException {
-        for (Shard shard : lanes.shards()) {
-            if (!lanes.has(shard) && (!shard.slots().isEmpty() || takesSome(shard))) {
-                lanes.join(shard);
+        for (Shard shard : source.shards()) {
+            if (!copies.has(shard) && (!shard.slots().isEmpty() || takesSome(shard))) {
+                copies.join(shard);
             }
         }
     }
 
     private boolean takesSome(Shard shard) throws InterruptedException {
-        try (SourceNodes nodes = lanes.nodes()) {
+        try (SourceNodes nodes = new SourceNodes(source, ServerAccess.READER, context.patience())) {
             return !nodes.view(shard.name()).slots().isAtRest();
         } catch (RetryLaterException | SlotsMovedException e) {
             LOG.debug("Source shard {} cannot be asked: {}", shard.name(), e.getMessage());
@@ -81,28 +82,27 @@ public final class SourceWatch implements AutoCloseable {
         }
     }
 
-    /** Removes the lanes of shards that gave away all their slots and left. */
+    /** Removes the copies of shards that gave away all their slots and left. */
     private void retire() throws InterruptedException {
-        for (int lane : lanes.gone()) {
+        for (ShardCopy copy : copies.gone()) {
             try (TargetNodes primaries = context.connect()) {
-                lanes.end(lane);
-                new TargetStore(primaries).forget(lane);
-                lanes.remove(lane);
+                copy.stopNow();
+                new TargetStore(primaries).forget(copy.number());
+                copies.remove(copy);
             } catch (RetryLaterException e) {
-                LOG.info("Source shard {} is to be forgotten: {}", lane, e.getMessage());
+                LOG.info("Source shard {} is to be forgotten: {}", copy.number(), e.getMessage());
             }
         }
     }
 
     private void startOver(String why) throws InterruptedException {
         LOG.warn("All source shards get a new full copy: {}", why);
-        lanes.close();
-        lanes.hindered("a new full copy begins, since " + why);
+        copies.stopAll();
+        copies.hindered("a new full copy begins, since " + why);
         while (!isForgotten() || !isAtRest()) {
             Thread.sleep(LOOK_MILLIS);
         }
-        lanes.clearSpools();
-        lanes.begin(ShardNumbers.fresh(lanes.shards()));
+        copies.beginAfresh();
     }
 
     private boolean isForgotten() throws InterruptedException {
@@ -117,15 +117,15 @@ public final class SourceWatch implements AutoCloseable {
 
     /** Whether no slot has moved for a while, and each primary agrees with the topology. */
     private boolean isAtRest() throws InterruptedException {
-        try (SourceNodes nodes = lanes.nodes()) {
+        try (SourceNodes nodes = new SourceNodes(source, ServerAccess.READER, context.patience())) {
             for (long since = context.now(); context.now() - since < REST_NANOS; Thread.sleep(LOOK_MILLIS)) {
-                List<Shard> shards = lanes.shards();
+                List<Shard> shards = source.shards();
                 for (Shard shard : shards) {
                     SlotView view = nodes.view(shard.name()).slots();
                     if (!view.isAtRest()
                             || !view.owned().equals(SlotRange.toSet(shard.slots()))
                             || RunningImports.at(nodes, shard.name())) {
-                        lanes.hindered("slots of source shard " + shard.name()
+                        copies.hindered("slots of source shard " + shard.name()
                                 + " are moving; a new full copy begins when they have stopped");
                         return false;
                     }
@@ -133,7 +133,7 @@ public final class SourceWatch implements AutoCloseable {
             }
             return true;
         } catch (RetryLaterException | SlotsMovedException e) {
-            lanes.hindered(String.valueOf(e.getMessage()));
+            copies.hindered(String.valueOf(e.getMessage()));
             return false;
         }
     }
@@ -146,8 +146,7 @@ public final class SourceWatch implements AutoCloseable {
         }
     }
 
-    @Override
-    public void close() {
+    void stop() {
         thread.interrupt();
         try {
             thread.join(context.patience().toMillis());

@@ -125,8 +125,10 @@ final class KeyCopier {
         writer.put(due);
         for (Value value : values) {
             byte[] payload = value.payload();
-            if (marked || payload != null) {
-                setup.progress().read(value.shard(), payload == null ? 0 : payload.length, marked);
+            if (marked) {
+                setup.progress().of(value.shard()).changeRead();
+            } else if (payload != null) {
+                setup.progress().of(value.shard()).valueRead(payload.length);
             }
         }
         pace.bytes(bytes);

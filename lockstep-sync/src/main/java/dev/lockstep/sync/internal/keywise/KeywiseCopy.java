@@ -1,5 +1,10 @@
 package dev.lockstep.sync.internal.keywise;
 
+import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.sync.internal.copier.Copier;
+import dev.lockstep.sync.internal.copier.CopyEvents;
+import dev.lockstep.sync.internal.copier.CopyThread;
+import dev.lockstep.sync.internal.copier.ShardProgress;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
@@ -9,25 +14,34 @@ import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
-/** The copy key by key of a whole source, until its thread is interrupted. */
-public final class KeywiseCopy implements Runnable {
+/** The copy key by key of a whole source, on one thread. */
+public final class KeywiseCopy extends CopyThread implements Copier {
 
-    /* One thread reads and writes for all shards. So the values of a key arrive in the source's order, wherever its slot moves.
-     *
-     * The copy runs as a series of sessions. Any failure ends one, and the next begins with a round. So there is one way to resume,
-     * whether a connection was lost, a primary of either side replaced, or this process killed. */
+    /* One thread reads and writes for all shards. So the values of a key arrive in the source's order, wherever its slot moves. Each session
+     * begins with a round. */
 
-    private static final Logger LOG = LoggerFactory.getLogger(KeywiseCopy.class);
-    private static final long FIRST_PAUSE_MILLIS = 100;
-    private static final long LAST_PAUSE_MILLIS = 3_000;
     private static final long MOST_MARK_BYTES = 256L << 20;
+
+    /** A caller with a shorter bound polls. */
+    private static final Duration POLLING = Duration.ofSeconds(1);
+
+    /** @param until when its caller gives up */
+    private record Question(CompletableFuture<Void> answer, long until) {
+        boolean isGivenUp(long now) {
+            return now - until >= 0;
+        }
+    }
 
     /**
      * What all sessions share.
@@ -35,21 +49,36 @@ public final class KeywiseCopy implements Runnable {
      * @param throttle limits the reads, and so the writes
      * @param heapBytes of which the marks, the digests and single values get their shares
      */
-    public record Setup(
+    record Setup(
             ServerAccess source, CopyContext context, Throttle throttle, long heapBytes, KeywiseProgress progress) {}
 
     private final Setup setup;
+    private final Consumer<ChangeDetection> announce;
     private final Marks marks;
     private final StuckKeys stuck = new StuckKeys();
     private final FormerWriters formerWriters = new FormerWriters();
     private final Set<CompletableFuture<Void>> requests = ConcurrentHashMap.newKeySet();
     private volatile @Nullable RuntimeException end;
     private boolean feedsKeptSilent;
-    private long pause = FIRST_PAUSE_MILLIS;
+    private ChangeDetection.@Nullable Kind announced;
+    private long liveSessions;
 
-    public KeywiseCopy(Setup setup) {
-        this.setup = setup;
-        this.marks = new Marks(Math.min(MOST_MARK_BYTES, setup.heapBytes() / 8), setup.context()::now);
+    /** The questions whose answers no caller has seen yet. Guarded by this. */
+    private final List<Question> questions = new ArrayList<>();
+
+    /** @param announce receives how the copy learns of changes: at first, and whenever that changes */
+    public KeywiseCopy(
+            ServerAccess source, CopyContext context, CopyEvents events, Consumer<ChangeDetection> announce) {
+        super("lockstep-copy-keywise", "The source");
+        long heapBytes = Runtime.getRuntime().maxMemory();
+        this.setup = new Setup(
+                source,
+                context,
+                context.options().newThrottle(context::now),
+                heapBytes,
+                new KeywiseProgress(source, context::now, events));
+        this.announce = announce;
+        this.marks = new Marks(Math.min(MOST_MARK_BYTES, heapBytes / 8), context::now);
     }
 
     /**
@@ -67,40 +96,55 @@ public final class KeywiseCopy implements Runnable {
         return request;
     }
 
+    /**
+     * A test of {@link #settled}, for a caller who gives up after this bound. The next caller takes over the question then, since a
+     * round may outlast each of them. An answer that came in between may be old, so only a caller who polls gets it.
+     */
     @Override
-    public void run() {
+    public synchronized BooleanSupplier inStep(Duration bound) {
+        long now = setup.context().now();
+        if (bound.compareTo(POLLING) >= 0) {
+            questions.removeIf(each -> each.isGivenUp(now) && each.answer().isDone());
+        }
+        Optional<Question> left =
+                questions.stream().filter(each -> each.isGivenUp(now)).findFirst();
+        left.ifPresent(questions::remove);
+        Question own = new Question(left.map(Question::answer).orElseGet(this::settled), now + bound.toNanos());
+        questions.add(own);
+        return () -> isAnswered(own);
+    }
+
+    private synchronized boolean isAnswered(Question question) {
+        boolean answered = question.answer().isDone() && !question.answer().isCompletedExceptionally();
+        if (answered) {
+            questions.remove(question);
+        }
+        return answered;
+    }
+
+    @Override
+    protected void runSession() throws RetryLaterException, InterruptedException {
+        allowInterrupt();
         try {
-            while (true) {
-                try {
-                    runSession();
-                } catch (RetryLaterException | DivergenceException e) {
-                    if (Thread.interrupted()) { // the stop itself may have caused the failure
-                        throw new InterruptedException();
-                    }
-                    LOG.info("The copy key by key: {}; going on soon", e.getMessage());
-                    setup.progress().phase(ShardRecord.Phase.DIVERGED);
-                    setup.progress().setback(String.valueOf(e.getMessage()));
-                }
-                Thread.sleep(pause);
-                pause = Math.min(LAST_PAUSE_MILLIS, 2 * pause);
+            connectAndCopy();
+        } catch (RetryLaterException | DivergenceException e) {
+            if (!isStopped()) {
+                setup.progress().phase(ShardRecord.Phase.DIVERGED);
             }
-        } catch (InterruptedException e) {
-            ended(null);
-        } catch (RuntimeException e) {
-            ended(Thread.interrupted() ? null : e);
-        } catch (Error e) { // such as OutOfMemoryError: a waiting caller must learn of it
-            ended(new OperatorNeededException("The source cannot be copied any further: " + e, e));
-            throw e;
+            throw new RetryLaterException(String.valueOf(e.getMessage()));
         }
     }
 
-    private void runSession() throws RetryLaterException, InterruptedException {
+    private void connectAndCopy() throws RetryLaterException, InterruptedException {
         try (SourcePrimaries source = new SourcePrimaries(setup.source());
                 TargetNodes target = setup.context().connect()) {
             formerWriters.replaceBy(target);
             source.connect();
             ChangeDetection news = ChangeDetection.offeredBy(setup.source(), source.addresses());
-            setup.progress().news(news);
+            if (news.kind() != announced) {
+                announced = news.kind();
+                announce.accept(news);
+            }
             marks.everything();
             KeywiseSession session = new KeywiseSession(setup, source, target, news, marks, stuck, requests);
             try (session) {
@@ -110,15 +154,47 @@ public final class KeywiseCopy implements Runnable {
                 session.run();
             } finally {
                 feedsKeptSilent |= session.hasCaughtFeedsSilent();
-                pause = session.hasBeenLive() ? FIRST_PAUSE_MILLIS : pause;
+                liveSessions += session.hasBeenLive() ? 1 : 0;
             }
         }
     }
 
-    private void ended(@Nullable RuntimeException why) {
-        setup.progress().ended(why);
-        RuntimeException reason = why != null ? why : new OperatorNeededException("The copy was stopped");
+    @Override
+    protected long achieved() {
+        return liveSessions;
+    }
+
+    @Override
+    protected List<ShardProgress> shards() {
+        return setup.progress().all();
+    }
+
+    @Override
+    protected void ended(@Nullable RuntimeException why) {
+        RuntimeException failure = isStopped() ? null : why; // the interrupt of a stop may cause any exception
+        super.ended(failure);
+        RuntimeException reason = failure != null ? failure : new OperatorNeededException("The copy was stopped");
         end = reason;
         requests.forEach(request -> request.completeExceptionally(reason));
+    }
+
+    @Override
+    public List<SyncProgress.Lane> progress() {
+        return shards().stream().map(ShardProgress::now).toList();
+    }
+
+    @Override
+    public int numberOf(String shard) {
+        return KeywiseRecords.LANE;
+    }
+
+    @Override
+    public void close() {
+        stopAll(List.of(this), setup.context().patience());
+    }
+
+    @Override
+    public String toString() {
+        return "The copy key by key";
     }
 }

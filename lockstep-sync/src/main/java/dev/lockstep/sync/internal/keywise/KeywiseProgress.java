@@ -1,36 +1,52 @@
 package dev.lockstep.sync.internal.keywise;
 
+import dev.lockstep.sync.internal.copier.CopyEvents;
+import dev.lockstep.sync.internal.copier.ShardProgress;
+import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.source.ChangeDetection;
-import org.jspecify.annotations.Nullable;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongSupplier;
 
-/** Receives the progress of a copy key by key, on that copy's thread. */
-public interface KeywiseProgress {
+/** Spreads the progress of a copy key by key over the source's shards. The copy's thread writes it, and any thread may read it. */
+final class KeywiseProgress {
 
-    /** A session has found out how it learns of changes. */
-    void news(ChangeDetection news);
+    private final ServerAccess source;
+    private final LongSupplier clock;
+    private final CopyEvents events;
+    private final Map<String, ShardProgress> byShard = new ConcurrentHashMap<>();
+    private ShardRecord.Phase phase = ShardRecord.Phase.DIVERGED;
 
-    /** A round has found changes of which the feeds did not tell. From now on rounds follow each other. */
-    void untold(String example);
+    KeywiseProgress(ServerAccess source, LongSupplier clock, CopyEvents events) {
+        this.source = source;
+        this.clock = clock;
+        this.events = events;
+    }
 
-    void phase(ShardRecord.Phase phase);
+    ShardProgress of(String shard) {
+        return byShard.computeIfAbsent(shard, name -> new ShardProgress(name, clock, events));
+    }
 
-    /** @param marked whether a mark named the key, and not a round */
-    void read(String shard, int bytes, boolean marked);
+    /** That of each shard which has slots now. */
+    List<ShardProgress> all() {
+        return source.shardsWithSlots().stream().map(shard -> of(shard.name())).toList();
+    }
 
-    /**
-     * @param told the length of the names of all keys that were marked
-     * @param waiting the length of those that still wait
-     * @param lagMillis for how long the target may have lacked something
-     */
-    void backlog(long told, long waiting, long lagMillis);
+    void phase(ShardRecord.Phase next) {
+        // Otherwise the listener would hear of an empty source again after each failed attempt.
+        if (next != ShardRecord.Phase.DIVERGED || next != phase) {
+            all().forEach(shard -> shard.phase(next));
+        }
+        phase = next;
+    }
 
-    /** Reports a failure that may pass. */
-    void setback(String why);
-
-    /** This shard holds no key, though the target does. */
-    void sourceIsEmpty(String shard);
-
-    /** The copy has ended; {@code why} is null if it was stopped. */
-    void ended(@Nullable RuntimeException why);
+    /** A round has found a change that the feeds did not report. From now on rounds follow each other. */
+    void unreportedChange(DatabaseKey key) {
+        events.keyByKey(
+                "The source has changed the " + key
+                        + " and did not tell of it. From now on rounds read all keys again and"
+                        + " again, and the target lags by a round. Check notify-keyspace-events, and any proxy before the source");
+    }
 }

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.LossGuard;
 import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
@@ -21,7 +22,7 @@ public final class KeywiseRecords {
      * for the record of a shard. Nothing is resumed from it: each session begins with a round. */
 
     /** The number of the record that has the phase and the canaries. */
-    public static final int LANE = 0;
+    static final int LANE = LossGuard.ALL_SHARDS;
 
     private static final String NO_HISTORY = "0".repeat(39) + "k";
 

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.apply.ValueWriter;
+import dev.lockstep.sync.internal.copier.ShardProgress;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyNotes;
@@ -256,7 +257,7 @@ final class KeywiseSession implements AutoCloseable {
             roundAudits = false;
             if (coverage.isBelieved()) {
                 caughtSilent = true;
-                setup.progress().untold(untold.get().toString());
+                setup.progress().unreportedChange(untold.get());
                 plan.gap();
             }
             coverage.distrust();
@@ -272,7 +273,7 @@ final class KeywiseSession implements AutoCloseable {
         }
         if (!live) {
             records.live();
-            guard.arm();
+            guard.armLossGuard();
             live = true;
         }
     }
@@ -282,7 +283,9 @@ final class KeywiseSession implements AutoCloseable {
         setup.progress().phase(plan.isCaughtUp() ? ShardRecord.Phase.LIVE : behind);
         Marks.Backlog backlog = marks.backlog();
         long lag = coverage.isBelieved() ? backlog.nanos() : context.now() - lastRoundBeganAt;
-        setup.progress().backlog(backlog.told(), backlog.waiting(), TimeUnit.NANOSECONDS.toMillis(lag));
+        for (ShardProgress shard : setup.progress().all()) {
+            shard.marks(backlog.told() - backlog.waiting(), backlog.told(), TimeUnit.NANOSECONDS.toMillis(lag));
+        }
     }
 
     @Override

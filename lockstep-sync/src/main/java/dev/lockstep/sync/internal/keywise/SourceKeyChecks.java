@@ -4,10 +4,8 @@ import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
 import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.CopyNotes;
-import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
-import dev.lockstep.sync.internal.outlet.DeploymentIdentity;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
+import dev.lockstep.sync.internal.outlet.LossGuard;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
@@ -16,17 +14,13 @@ import dev.lockstep.sync.internal.trouble.SourceLostDataException;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 
 /** Keeps a source that is empty, or has come back without its data, from emptying the target. Confined to one thread. */
 final class SourceKeyChecks {
-
-    /* The notes are those that a copy by PSYNC keeps, so the guard holds when the way changes. A process that has been followed
-     * has deleted its keys itself, and the target follows. Of any other the test is how many of the target's keys it has. */
 
     private static final int PAGE = 1_000;
 
@@ -36,7 +30,7 @@ final class SourceKeyChecks {
     private final TargetStore store;
     private final KeywiseCopy.Setup setup;
     private final CopyContext context;
-    private final CopyNotes notes;
+    private final LossGuard guard;
 
     SourceKeyChecks(
             SourcePrimaries source,
@@ -50,7 +44,7 @@ final class SourceKeyChecks {
         this.store = store;
         this.setup = setup;
         this.context = setup.context();
-        this.notes = new CopyNotes(store);
+        this.guard = new LossGuard(context, store, LossGuard.ALL_SHARDS);
     }
 
     /**
@@ -61,15 +55,14 @@ final class SourceKeyChecks {
      */
     boolean check() throws RetryLaterException, InterruptedException {
         Set<String> followed = followed();
-        if (context.acceptsLoss(KeywiseRecords.LANE) && (!followed.isEmpty() || notes.read(Note.LOST) != null)) {
-            notes.remove(Note.LOST);
+        boolean guarded = !followed.isEmpty() || guard.hasFoundLoss();
+        if (guarded && guard.acceptLoss()) {
             return true;
         }
-        String lost = notes.read(Note.LOST);
         for (Primary primary : source.all()) {
             if (primary.runId().isEmpty() || !followed.contains(primary.runId())) {
-                if (!followed.isEmpty() || lost != null) {
-                    checkKept(primary, lost);
+                if (guarded) {
+                    guard.check(source.all().indexOf(primary) + 1, "as another process", suspect(primary));
                 }
                 checkHasKeys(primary);
             }
@@ -84,7 +77,7 @@ final class SourceKeyChecks {
         IntStream.rangeClosed(1, source.all().size()).forEach(lanes::add);
         Set<String> processes = new HashSet<>();
         for (int lane : lanes) {
-            String process = new CopyNotes(store, lane).read(Note.LIVE);
+            String process = guard.runIdWhenLive(lane);
             if (process != null) {
                 processes.add(process);
             }
@@ -92,33 +85,28 @@ final class SourceKeyChecks {
         return processes;
     }
 
-    private void checkKept(Primary primary, @Nullable String lostBefore)
-            throws RetryLaterException, InterruptedException {
-        List<DatabaseKey> page = new ArrayList<>();
-        KeyWalk walk = Round.walk(target, source.slotsOf(primary), context.selection(), page);
-        long all = 0;
-        long lacking = 0;
-        for (boolean more = true; more; page.clear()) {
-            more = walk.page();
-            setup.throttle().keys().take(page.size());
-            all += page.size();
-            lacking += reader.lacking(page);
-        }
-        // Keys that applications write again do not end a refusal: the old values are still lost.
-        if (lostBefore == null && 2 * lacking <= all) {
-            return;
-        }
-        String lost =
-                lostBefore != null ? lostBefore : (source.all().indexOf(primary) + 1) + " " + primary.connection();
-        notes.write(Note.LOST, lost);
-        throw new SourceLostDataException(String.format(
-                Locale.ROOT,
-                "The source %s has lost its data: it came back as another process. A copy would remove %,d of the %,d keys"
-                        + " that the target holds of the shard, so nothing was changed. Move the application to the target. Or,"
-                        + " once the source has what you want to keep, make the target equal to it: start with --accept-loss",
-                lost.substring(lost.indexOf(' ') + 1),
-                lacking,
-                all));
+    private LossGuard.Suspect suspect(Primary primary) {
+        return new LossGuard.Suspect() {
+            @Override
+            public Sweep.Count countKeys() throws RetryLaterException, InterruptedException {
+                List<DatabaseKey> page = new ArrayList<>();
+                KeyWalk walk = Round.walk(target, source.slotsOf(primary), context.selection(), page);
+                long all = 0;
+                long lacking = 0;
+                for (boolean more = true; more; page.clear()) {
+                    more = walk.page();
+                    setup.throttle().keys().take(page.size());
+                    all += page.size();
+                    lacking += reader.lacking(page);
+                }
+                return new Sweep.Count(all, lacking);
+            }
+
+            @Override
+            public String primary() {
+                return primary.connection().toString();
+            }
+        };
     }
 
     private void checkHasKeys(Primary primary) throws RetryLaterException, InterruptedException {
@@ -133,18 +121,15 @@ final class SourceKeyChecks {
             }
         }
         if (new Sweep(target, source.slotsOf(primary), context.selection()).findsSome()) {
-            setup.progress().sourceIsEmpty(primary.shard());
+            setup.progress().of(primary.shard()).sourceIsEmpty();
             throw RetryLaterException.emptySource();
         }
     }
 
-    /** The copy is live: from now on it holds something to lose. */
-    void arm() throws RetryLaterException, InterruptedException {
-        for (int i = 0; i < source.all().size(); i++) {
-            new CopyNotes(store, i + 1).write(Note.LIVE, source.all().get(i).runId());
-        }
-        notes.write(Note.SOURCE, DeploymentIdentity.asTyped(setup.source().deployment()));
-        notes.remove(Note.LOST);
-        context.noteLive(KeywiseRecords.LANE);
+    /** Must precede the report that the copy is live. */
+    void armLossGuard() throws RetryLaterException, InterruptedException {
+        Map<Integer, String> runIds = new TreeMap<>();
+        source.all().forEach(primary -> runIds.put(runIds.size() + 1, primary.runId()));
+        guard.arm(setup.source().deployment(), runIds);
     }
 }

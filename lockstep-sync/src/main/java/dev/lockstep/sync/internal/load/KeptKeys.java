@@ -35,8 +35,8 @@ final class KeptKeys {
 
     KeptKeys(CopyContext context) {
         this.context = context;
-        this.present = context.noKeys();
-        this.named = context.noKeys();
+        this.present = context.newBoundedKeySet();
+        this.named = context.newBoundedKeySet();
     }
 
     void read(TargetNodes primaries, List<SoundData> servers, CommandNames names, Pulse pulse)

@@ -30,7 +30,7 @@ final class KeyOwners {
 
     KeyOwners(CopyContext context) {
         this.context = context;
-        this.all = context.noneMet();
+        this.all = context.newKeySet();
     }
 
     /** @throws OperatorNeededException if two servers hold the same key */
@@ -83,7 +83,7 @@ final class KeyOwners {
         public void written(DatabaseKey key) {
             if (!key.isOwn() && context.selection().takesAtSource(key)) {
                 byDatabase
-                        .computeIfAbsent(key.database(), none -> context.noneMet())
+                        .computeIfAbsent(key.database(), none -> context.newKeySet())
                         .add(key.database(), key.name());
             }
         }

@@ -139,7 +139,7 @@ public final class TargetLoad {
         awaitFreeing(primaries, pulse);
         long evicted = evicted(primaries);
         removeLeftovers(primaries, pulse);
-        expiries.begin(context.noneMet());
+        expiries.begin(context.newKeySet());
         if (kept != null) {
             kept.takeSkipped();
         }

@@ -114,7 +114,7 @@ public final class CopyContext {
     }
 
     /** An empty set for the keys of a snapshot, bounded by the size of the heap. */
-    public KeyHashes noKeys() {
+    public KeyHashes newBoundedKeySet() {
         return new KeyHashes(
                 facts.hashKey(), KeyHashes.most(Runtime.getRuntime().maxMemory()));
     }
@@ -137,7 +137,7 @@ public final class CopyContext {
     }
 
     /** An empty set without a bound, for the keys that the stream names. */
-    public KeyHashes noneMet() {
+    public KeyHashes newKeySet() {
         return new KeyHashes(facts.hashKey());
     }
 

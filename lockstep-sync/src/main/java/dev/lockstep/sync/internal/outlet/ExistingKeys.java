@@ -107,9 +107,7 @@ public final class ExistingKeys {
                     (node, primary, database, keys) -> outside[0] += keys.stream()
                             .filter(key -> !context.selection().takes(database, key))
                             .count());
-            while (walk.page()) {
-                // the step adds up the pages
-            }
+            walk.run();
             if (outside[0] == 0) {
                 return;
             }

@@ -5,6 +5,8 @@ import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.psync.LiveDecision.Stage;
+import dev.lockstep.sync.internal.psync.LiveDecision.Step;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -16,20 +18,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Decides whether the copy of one source shard is in step, and does the work that brings it back in step. Confined to one thread.
- *
- * <pre>
- * CATCH_UP → BEHIND   all that had arrived has been applied, and the true expiry times are being restored
- * BEHIND   → LIVE     that is done, and no key is in doubt
- * LIVE     → BEHIND   it is behind, or may be, and there is something to be applied
- * </pre>
- */
+/** Takes the steps that {@link LiveDecision} chooses for the copy of one source shard. Confined to one thread. */
 final class CatchUp implements StreamCopy.Ahead {
-    /* After a start it is unknown how long nothing was applied, and which keys expired meanwhile. So the copy counts as behind
-     * until it has seen that nothing is missing. The received bytes do not prove that, since more may be in transit. So the
-     * source's primary is asked for its offset, and the copy must reach it. */
-
     private static final Logger LOG = LoggerFactory.getLogger(CatchUp.class);
     private static final long AGAIN = TimeUnit.MILLISECONDS.toNanos(500);
 
@@ -39,15 +29,7 @@ final class CatchUp implements StreamCopy.Ahead {
         boolean page() throws RetryLaterException, InterruptedException;
     }
 
-    /** The phase in the target's record of the source shard. */
-    interface Memory {
-        ShardRecord.Phase phase();
-
-        /** Records a phase once the replicas have all earlier writes, and waits until they have the record too. */
-        void become(ShardRecord.Phase phase) throws RetryLaterException, InterruptedException;
-    }
-
-    private final Memory memory;
+    private final ShardRecordWriter memory;
     private final Planner planner;
     private final KeysInDoubt doubts;
     private final CopySession session;
@@ -59,11 +41,11 @@ final class CatchUp implements StreamCopy.Ahead {
     private long askedAt;
     private @Nullable PossiblyExpiredKeys late;
     private @Nullable Pages pages;
-    private boolean timesTrue;
+    private Stage stage = Stage.DELAYING;
     /** Whether keys that {@code late} does not list may have grace. */
     private boolean othersHaveGrace;
 
-    CatchUp(Memory memory, Planner planner, KeysInDoubt doubts, CopySession session, Generation generation) {
+    CatchUp(ShardRecordWriter memory, Planner planner, KeysInDoubt doubts, CopySession session, Generation generation) {
         this.session = session;
         this.memory = memory;
         this.planner = planner;
@@ -80,7 +62,7 @@ final class CatchUp implements StreamCopy.Ahead {
     private void fallBehind(boolean nothingHasGrace) {
         planner.graceful(true);
         late = new PossiblyExpiredKeys(session.primaries(), doubts, context, nothingHasGrace);
-        timesTrue = false;
+        stage = Stage.DELAYING;
         pages = null;
         goal = Long.MAX_VALUE;
         askedAt = context.now() - AGAIN;
@@ -98,25 +80,27 @@ final class CatchUp implements StreamCopy.Ahead {
         looked.look(units, planner.isGraceful());
     }
 
-    /**
-     * @param inStep whether what arrives is applied at once
-     * @param behind whether the copy lags, or no stream arrives
-     */
-    void turn(StreamCopy copy, boolean inStep, boolean behind) throws RetryLaterException, InterruptedException {
-        if (behind && (pages != null || timesTrue || isLive())) {
+    /** Takes the next step, and restores one page of expiry times if that is due. */
+    void turn(StreamCopy copy, LiveDecision.Stream stream) throws RetryLaterException, InterruptedException {
+        Step step = LiveDecision.next(stage, stream, hasReachedSource(copy));
+        if (step == Step.ASK_SOURCE) {
+            askSource();
+            step = LiveDecision.next(stage, stream, hasReachedSource(copy));
+        }
+        if (step == Step.FALL_BEHIND) {
             copy.drain(); // what was planned with true times
             fallBehind(isLive());
-        }
-        if (inStep && !timesTrue && pages == null && !isLive() && hasReachedTheSource(copy)) {
-            planner.graceful(false); // what is written from now on has its true time
+        } else if (step == Step.RESTORE_TIMES) {
+            planner.graceful(false);
             pages = pages();
+            stage = Stage.RESTORING;
         }
         if (pages != null) {
             copy.drain();
             if (!pages.page()) {
                 pages = null;
-                timesTrue = true;
                 othersHaveGrace = false;
+                stage = Stage.REPAIRING;
             }
         }
     }
@@ -124,25 +108,25 @@ final class CatchUp implements StreamCopy.Ahead {
     /** Restores the true expiry times once more, because keys with grace have come from another shard. */
     void again() {
         othersHaveGrace = true;
-        timesTrue = false;
+        stage = Stage.DELAYING;
         pages = null;
     }
 
-    private boolean hasReachedTheSource(StreamCopy copy) throws InterruptedException {
-        if (late == null || copy.taken() >= goal) {
-            return true;
-        }
+    private boolean hasReachedSource(StreamCopy copy) {
+        return late == null || copy.taken() >= goal;
+    }
+
+    private void askSource() throws InterruptedException {
         if (context.now() - askedAt >= AGAIN) {
             askedAt = context.now();
             try {
-                Position stand = session.reader().position();
+                Position source = session.reader().position();
                 // Offsets of another history say nothing of this one, which the source has left.
-                goal = stand.history().equals(generation.history()) ? stand.offset() : Long.MAX_VALUE;
+                goal = source.history().equals(generation.history()) ? source.offset() : Long.MAX_VALUE;
             } catch (RetryLaterException | OperatorNeededException e) {
                 LOG.info("Where the source stands cannot be asked: {}; once more soon", e.getMessage());
             }
         }
-        return copy.taken() >= goal;
     }
 
     private Pages pages() throws RetryLaterException, InterruptedException {
@@ -158,25 +142,23 @@ final class CatchUp implements StreamCopy.Ahead {
 
     /** Whether the only work is to wait for the stream. */
     boolean isPatient() {
-        return pages == null;
+        return stage != Stage.RESTORING;
     }
 
     boolean isLive() {
-        return late == null && memory.phase() == ShardRecord.Phase.LIVE;
+        return stage == Stage.LIVE;
     }
 
-    /** Whether single keys may be repaired, which writes their true expiry times. */
-    boolean mayRepair() {
-        return timesTrue || isLive();
+    Stage stage() {
+        return stage;
     }
 
-    /** Called when no key is in doubt. */
-    void repaired() throws RetryLaterException, InterruptedException {
-        if (timesTrue && !isLive()) {
-            if (memory.phase() != ShardRecord.Phase.LIVE) {
-                memory.become(ShardRecord.Phase.LIVE);
-            }
-            late = null;
+    /** Records in the target that the copy is live, unless it is so already. */
+    void goLive() throws RetryLaterException, InterruptedException {
+        if (memory.phase() != ShardRecord.Phase.LIVE) {
+            memory.become(ShardRecord.Phase.LIVE);
         }
+        late = null;
+        stage = Stage.LIVE;
     }
 }

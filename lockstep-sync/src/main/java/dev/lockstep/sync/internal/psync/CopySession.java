@@ -1,9 +1,10 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.copier.CopyProgress;
+import dev.lockstep.sync.internal.copier.ShardProgress;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyNotes;
 import dev.lockstep.sync.internal.outlet.Evictions;
+import dev.lockstep.sync.internal.outlet.LossGuard;
 import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
@@ -13,7 +14,10 @@ import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.io.IOException;
 import java.util.BitSet;
+import java.util.Map;
+import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -34,7 +38,7 @@ record CopySession(
         ReplicaWait replicated,
         Evictions evictions,
         Supplier<BitSet> slots,
-        CopyProgress progress) {
+        ShardProgress progress) {
 
     static CopySession open(
             int lane,
@@ -43,7 +47,7 @@ record CopySession(
             CopyContext context,
             TargetNodes primaries,
             Supplier<BitSet> slots,
-            CopyProgress progress)
+            ShardProgress progress)
             throws RetryLaterException, InterruptedException {
         TargetStore store = new TargetStore(primaries);
         ReplicaWait replicated = ReplicaWait.by(primaries, context);
@@ -56,8 +60,33 @@ record CopySession(
         return new Sweep(primaries, slots.get(), context.selection());
     }
 
-    CopyNotes notes() {
-        return new CopyNotes(store, lane);
+    LossGuard lossGuard() {
+        return new LossGuard(context, store, lane);
+    }
+
+    /** Must precede the report that the copy is live. */
+    void armLossGuard() throws RetryLaterException, InterruptedException {
+        String runId = "";
+        try {
+            runId = Objects.requireNonNullElse(reader.runId(), "");
+        } catch (RetryLaterException | OperatorNeededException away) {
+            // The stream comes from a replica. Without the id, the guard counts the keys of the next new history in any
+            // case.
+        }
+        lossGuard().arm(reader.deployment(), Map.of(lane, runId));
+    }
+
+    /** What to throw if the spool cannot be read. A lost source may have caused that, and then a retry helps. */
+    OperatorNeededException unreadable(Generation generation, IOException why) throws RetryLaterException {
+        source.check(generation);
+        return unusableSpool(lane, why);
+    }
+
+    static OperatorNeededException unusableSpool(int lane, IOException why) {
+        return new OperatorNeededException(
+                "The spool of source shard " + lane + " cannot be used: " + why.getMessage()
+                        + ". Repair it, or remove its folder, and start again; the source is asked for what is missing",
+                why);
     }
 
     DoubtStore doubtStore() {

@@ -1,12 +1,10 @@
 package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.apply.LargeValues;
-import dev.lockstep.sync.internal.apply.ModuleTrial;
 import dev.lockstep.sync.internal.apply.SnapshotCopy;
 import dev.lockstep.sync.internal.apply.SnapshotKeys;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyHashes;
-import dev.lockstep.sync.internal.key.KeyMap;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.Libraries;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
@@ -50,14 +48,8 @@ final class FullCopy {
      * @param remembered null if the target has no record of the shard
      */
     void begin(@Nullable ShardRecord remembered, ShardRecordWriter memory, KeysInDoubt doubts)
-            throws IOException, RetryLaterException, InterruptedException {
-        if (!new SnapshotChecks(session).check(remembered, generation)) {
-            checkSourceHasKeys();
-        }
-        checkValuesCross();
-        if (remembered != null) { // before a first copy, the caller has looked at all shards
-            checkNoConflicts();
-        }
+            throws RetryLaterException, InterruptedException {
+        new SnapshotChecks(session, generation).run(remembered);
         session.evictions().begin();
         StreamStart origin = generation.origin();
         ShardRecord begun = new ShardRecord(
@@ -77,61 +69,6 @@ final class FullCopy {
         DoubtStore former = session.doubtStore();
         former.forget(former.read());
         session.replicated().await(context::now);
-    }
-
-    private void checkNoConflicts() throws RetryLaterException, InterruptedException {
-        String conflicts =
-                context.selection().map().isNone() ? null : session.reader().conflicts(context.selection());
-        if (conflicts != null) {
-            throw new OperatorNeededException("The copy stops, because " + conflicts + ". " + KeyMap.ADVICE);
-        }
-    }
-
-    /** A copy that would stop at a value does so before it has replaced a key of the target. */
-    private void checkValuesCross() throws IOException, RetryLaterException, InterruptedException {
-        SnapshotFile snapshot = generation.snapshot();
-        if (snapshot == null) {
-            return;
-        }
-        BitSet slots = session.slots().get();
-        try {
-            new SnapshotKeys(snapshot)
-                    .requireAllCross(
-                            context.targetFormat(),
-                            new ModuleTrial(session.primaries(), context.selection()),
-                            context.losses(),
-                            (database, key) -> slots.get(KeySlot.of(key))
-                                    && context.selection().takesAtSource(DatabaseKey.of(database, key)));
-        } catch (IOException e) {
-            session.source().check(generation); // a lost source may have caused the generation to be discarded
-            throw e;
-        } catch (OperatorNeededException e) {
-            throw session.giveUp(generation, e);
-        }
-    }
-
-    /** An empty source is usually the wrong one, or has lost its data. So it empties the target only if the user asked for that. */
-    private void checkSourceHasKeys() throws IOException, RetryLaterException, InterruptedException {
-        SnapshotFile snapshot = generation.snapshot();
-        if (context.options().emptiesTarget || snapshot == null) {
-            return;
-        }
-        long own;
-        try {
-            own = new SnapshotKeys(snapshot).ownOnly();
-        } catch (IOException e) {
-            session.source().check(generation); // a lost source may have caused the generation to be discarded
-            throw e;
-        }
-        if (own < 0 || !session.sweep().findsSome()) {
-            return;
-        }
-        if (session.reader().keys() > own) {
-            session.source().abandon(generation, "the source was empty");
-            throw new RetryLaterException("the source was empty, and has keys now, which are asked for");
-        }
-        session.progress().sourceIsEmpty();
-        throw RetryLaterException.emptySource();
     }
 
     /**
@@ -158,7 +95,8 @@ final class FullCopy {
                 context.losses(),
                 context.leftOut());
         // An empty target will have no keys to remove.
-        Seen seen = new Seen(copy, snapshot, memory, taken, session.sweep().findsNothing() ? null : context.noKeys());
+        Seen seen = new Seen(
+                copy, snapshot, memory, taken, session.sweep().findsNothing() ? null : context.newBoundedKeySet());
         carry(copy, snapshot, record.copiedTo(), seen);
         copy.facts().leftOut().forEach(type -> context.leftOut().accept(ModuleData.leftOut(type)));
         session.progress().snapshot(snapshot.length(), snapshot.length(), copy.keys());

@@ -72,8 +72,8 @@ public final class PossiblyExpiredKeys {
         this.doubts = doubts;
         this.selection = context.selection();
         this.shape = context.shape();
-        this.known = context.noneMet();
-        this.missing = context.noneMet();
+        this.known = context.newKeySet();
+        this.missing = context.newKeySet();
         this.graced = onlyTheseHaveGrace ? new LinkedHashSet<>() : null;
     }
 

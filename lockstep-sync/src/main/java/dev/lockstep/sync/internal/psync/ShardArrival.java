@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.psync;
 
+import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.source.PsyncSource;
 import dev.lockstep.sync.internal.source.SourceListener;
@@ -165,9 +166,14 @@ public final class ShardArrival implements SourceListener, AutoCloseable {
         return now == null ? "" : now.history();
     }
 
-    /** Why nothing arrives, as text for the user; empty if that is not known. */
-    public String trouble() {
-        return trouble.isEmpty() ? snapshotTrouble : trouble;
+    /** Why the data for a phase of the copy does not arrive, as text for the user; empty if it does, or if that is not known. */
+    String whyNothingArrives(SyncProgress.Phase phase) {
+        String why = trouble.isEmpty() ? snapshotTrouble : trouble;
+        return switch (phase) {
+            case CONNECTING -> why;
+            case FULL_COPY -> "";
+            case CATCH_UP, LIVE -> isStreaming() ? "" : "no stream from the source" + (why.isEmpty() ? "" : ": " + why);
+        };
     }
 
     @Override

@@ -1,12 +1,17 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.copier.CopyProgress;
+import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.sync.internal.copier.CopyEvents;
+import dev.lockstep.sync.internal.copier.CopyThread;
+import dev.lockstep.sync.internal.copier.ShardProgress;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.Shards;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.spool.Generation;
@@ -14,11 +19,12 @@ import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
+import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.util.BitSet;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,33 +39,21 @@ import org.slf4j.LoggerFactory;
  * any       → COPY       the source, or the spool, cannot continue from the target's offset; the target has diverged
  * </pre>
  */
-public final class ShardCopy implements Runnable {
-    /* The copy runs as a series of sessions. Each connects to the target, reads its progress there, and resumes from
-     * that. Any failure ends the session. So there is one way to resume, whether a connection was lost, a primary
-     * replaced, or this process killed. */
-
+public final class ShardCopy extends CopyThread {
     private static final Logger LOG = LoggerFactory.getLogger(ShardCopy.class);
     private static final int MOST_DIVERGENCES = 3;
-    private static final long FIRST_PAUSE_MILLIS = 100;
-    private static final long LAST_PAUSE_MILLIS = 3_000;
-
-    /**
-     * What is known of the slots, if the source is a Redis Cluster.
-     *
-     * @param nodes opens connections to the source's primaries, for one session
-     */
-    public record Sharding(Custody custody, Supplier<SourceNodes> nodes) {}
 
     private final int lane;
+    private final String shard;
+    private final ServerAccess access;
     private final ShardArrival source;
     private final CopyContext context;
-    private final CopyProgress progress;
+    private final ShardProgress progress;
     private final SourceReader reader;
     private final KeysInDoubt doubts;
-    private final @Nullable Sharding sharding;
-    private volatile boolean stopped;
-    /** The copy's thread while it may be interrupted at any point; guarded by this. */
-    private @Nullable Thread copying;
+
+    /** Null if the source has no slots. */
+    private final @Nullable Custody custody;
 
     /** Why the target is known to differ, until that has been written there. */
     private final AtomicReference<@Nullable String> diverged = new AtomicReference<>();
@@ -69,7 +63,7 @@ public final class ShardCopy implements Runnable {
     private final StreamFollower.Owner following = new StreamFollower.Owner() {
         @Override
         public boolean isStopped() {
-            return stopped;
+            return ShardCopy.this.isStopped();
         }
 
         @Override
@@ -84,98 +78,96 @@ public final class ShardCopy implements Runnable {
     };
 
     /**
-     * @param lane the number of the source shard
-     * @param reader of single keys; this object closes it
-     * @param sharding null if the source has no slots
+     * @param lane the number of the shard's record in the target
+     * @param source this object closes it
+     * @param custody null if the source has no slots
      */
     public ShardCopy(
             int lane,
+            String shard,
+            ServerAccess access,
             ShardArrival source,
             CopyContext context,
-            CopyProgress progress,
-            SourceReader reader,
-            @Nullable Sharding sharding) {
+            CopyEvents events,
+            @Nullable Custody custody) {
+        super("lockstep-copy-" + lane, "Source shard " + lane);
         this.lane = lane;
+        this.shard = shard;
+        this.access = access;
         this.source = source;
         this.context = context;
+        this.custody = custody;
         this.doubts = new KeysInDoubt(context.selection());
-        this.progress = progress;
-        this.reader = reader;
-        this.sharding = sharding;
+        this.progress = new ShardProgress(shard, context::now, events);
+        this.reader = new SourceReader(shard, newNodes());
     }
 
-    /** Stops a full copy at once, since it can resume anywhere. Stops the stream after the transactions in flight. */
-    public synchronized void stop() {
-        stopped = true;
-        if (copying != null) {
-            copying.interrupt();
-        }
+    public int number() {
+        return lane;
     }
 
-    private synchronized void mayBeCutShort() throws InterruptedException {
-        copying = Thread.currentThread();
-        if (stopped) {
-            throw new InterruptedException();
-        }
+    public String shard() {
+        return shard;
     }
 
-    private synchronized void endsOrderly() {
-        copying = null;
+    private SourceNodes newNodes() {
+        return new SourceNodes(access, ServerAccess.READER, context.patience());
+    }
+
+    public SyncProgress.Lane progress() {
+        // Right after a start no stream has arrived, so only the primary's offset shows the lag.
+        Position written = Shards.position(access.shard(shard));
+        boolean isOfOtherHistory = written != null && !written.history().equals(source.history());
+        progress.sourceIsAt(written == null || isOfOtherHistory ? 0 : written.offset());
+        return progress.now(phase -> {
+            String missing = source.whyNothingArrives(phase);
+            return missing.isEmpty() && isOfOtherHistory && phase == SyncProgress.Phase.LIVE
+                    ? "the source has begun another history"
+                    : missing;
+        });
+    }
+
+    /** Reports why the stopped copy does not begin again yet. */
+    public void hindered(String why) {
+        progress.phase(ShardRecord.Phase.DIVERGED);
+        setback(why);
+    }
+
+    /** Frees the spool, once the thread has ended. */
+    public void release() {
+        source.close();
     }
 
     @Override
-    public void run() {
-        long pause = FIRST_PAUSE_MILLIS;
-        try (reader) {
-            while (!stopped) {
-                long before = progress.applied();
-                try {
-                    runOnce();
-                } catch (RetryLaterException e) {
-                    LOG.info("Source shard {}: {}; going on soon", lane, e.getMessage());
-                    if (!stopped) { // the stop itself may have caused the failure
-                        progress.setback(String.valueOf(e.getMessage()));
-                    }
-                }
-                pause = progress.applied() > before ? FIRST_PAUSE_MILLIS : Math.min(LAST_PAUSE_MILLIS, 2 * pause);
-                Thread.sleep(stopped ? 0 : pause);
-            }
-            progress.ended(null);
-        } catch (InterruptedException e) {
-            progress.ended(null);
-        } catch (SlotsMovedException e) {
-            moved(e);
-        } catch (IOException e) {
-            progress.ended(new OperatorNeededException(
-                    "The spool of source shard " + lane + " cannot be used: " + e.getMessage()
-                            + ". Repair it, or remove its folder, and start again; the source is asked for"
-                            + " what is missing",
-                    e));
-        } catch (RuntimeException e) {
-            progress.ended(e);
-        } catch (Error e) { // such as OutOfMemoryError: a waiting caller must learn of it
-            progress.ended(
-                    new OperatorNeededException("Source shard " + lane + " cannot be copied any further: " + e, e));
-            throw e;
+    protected List<ShardProgress> shards() {
+        return List.of(progress);
+    }
+
+    @Override
+    protected long achieved() {
+        return progress.applied();
+    }
+
+    /** If the order between the streams is lost, it only records that. {@code ShardSupervisor} then restarts all shards. */
+    @Override
+    protected void ended(@Nullable RuntimeException why) {
+        reader.close();
+        if (!(why instanceof SlotsMovedException)) {
+            super.ended(why);
+        } else if (custody == null) {
+            super.ended(new OperatorNeededException(String.valueOf(why.getMessage()), why));
+        } else {
+            setback(String.valueOf(why.getMessage()));
+            custody.lost(String.valueOf(why.getMessage()));
         }
     }
 
-    /** Records the lost order in the custody. The thread that watches the source then restarts all lanes. */
-    private void moved(SlotsMovedException why) {
-        String text = String.valueOf(why.getMessage());
-        if (sharding == null) {
-            progress.ended(new OperatorNeededException(text, why));
-            return;
-        }
-        progress.setback(text);
-        sharding.custody().lost(text);
-    }
-
-    /** Runs one session, from connecting to the target to the first failure. */
-    private void runOnce() throws RetryLaterException, InterruptedException, IOException {
+    @Override
+    protected void runSession() throws RetryLaterException, InterruptedException {
         try (TargetNodes primaries = context.connect();
-                SourceNodes nodes = sharding == null ? null : sharding.nodes().get()) {
-            CopySession session = CopySession.open(lane, source, reader, context, primaries, this::bits, progress);
+                SourceNodes nodes = newNodes()) {
+            CopySession session =
+                    CopySession.open(lane, source, reader, context, primaries, this::ownedSlots, progress);
             TargetStore store = session.store();
             ShardRecord record = store.record(lane);
             if (record != null && diverged.get() != null) {
@@ -183,10 +175,7 @@ public final class ShardCopy implements Runnable {
                 record = store.record(lane);
             }
             try {
-                goOn(
-                        session,
-                        record,
-                        nodes == null || sharding == null ? null : gate(session, sharding.custody(), nodes));
+                goOn(session, record, custody == null ? null : gate(session, custody, nodes));
             } catch (DivergenceException e) {
                 diverged.compareAndSet(null, e.getMessage());
                 progress.phase(ShardRecord.Phase.DIVERGED);
@@ -198,17 +187,19 @@ public final class ShardCopy implements Runnable {
                 }
                 throw new RetryLaterException("the copy differs: " + e.getMessage());
             }
+        } catch (IOException e) {
+            throw CopySession.unusableSpool(lane, e);
         } finally {
-            endsOrderly();
-            if (sharding != null) {
-                sharding.custody().applied(lane, -1, true);
+            forbidInterrupt();
+            if (custody != null) {
+                custody.applied(lane, -1, true);
             }
         }
     }
 
     private ShardGate gate(CopySession session, Custody custody, SourceNodes nodes) {
         return new ShardGate(lane, custody, nodes, source, progress, context::now, generation -> {
-            if (stopped) {
+            if (isStopped()) {
                 throw new RetryLaterException("it is being stopped");
             }
             session.check(generation);
@@ -242,13 +233,13 @@ public final class ShardCopy implements Runnable {
         if (atGate != null) {
             atGate.remembers(memory);
         }
-        SlotTakeover owning = atGate == null || bits().isEmpty() ? null : atGate.takeover();
+        SlotTakeover owning = atGate == null || ownedSlots().isEmpty() ? null : atGate.takeover();
         if (owning != null && (remembered == null || remembered.phase() == ShardRecord.Phase.DIVERGED)) {
             owning.checkRest(); // before the source makes a snapshot
         } else if (atGate != null && remembered == null) {
             atGate.takeover().checkNoImport();
         }
-        mayBeCutShort();
+        allowInterrupt();
         Map<Integer, Long> applied = remembered == null ? Map.of() : store.checkpoints(remembered);
         ShardArrival.Resumed resumed = source.resume(
                 remembered,
@@ -268,18 +259,17 @@ public final class ShardCopy implements Runnable {
         try {
             if (memory.phase() == ShardRecord.Phase.COPY) {
                 if (atGate == null || owning != null) {
-                    full.run(memory, atGate == null ? null : bits());
+                    full.run(memory, atGate == null ? null : ownedSlots());
                 } else {
                     BitSet taken = join(session, memory, atGate);
                     full.run(memory, taken);
                     atGate.takeover().checkKept(taken);
                 }
             }
-            endsOrderly();
+            forbidInterrupt();
             new StreamFollower(session, memory, generation, atGate, following).run(doubts);
         } catch (IOException e) {
-            source.check(generation); // a lost source may have caused the generation to be discarded
-            throw e;
+            throw session.unreadable(generation, e);
         }
     }
 
@@ -296,7 +286,7 @@ public final class ShardCopy implements Runnable {
     }
 
     /** The slots that are the lane's now; all if the source has none. */
-    private BitSet bits() {
-        return sharding == null ? SlotSets.all() : sharding.custody().slots(lane);
+    private BitSet ownedSlots() {
+        return custody == null ? SlotSets.all() : custody.slots(lane);
     }
 }

@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.apply.Planner;
 import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.copier.CopyProgress;
+import dev.lockstep.sync.internal.copier.ShardProgress;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -28,12 +28,12 @@ final class ShardGate implements SlotTakeover.Keeping, SlotImports.Lane {
     private final SlotGate gate;
     private final Check check;
     private final ShardArrival source;
-    private final CopyProgress progress;
+    private final ShardProgress progress;
     private final LongSupplier clock;
     private @Nullable Generation generation;
     private @Nullable StreamCopy copy;
     private @Nullable Planner planner;
-    private @Nullable CatchUp pace;
+    private @Nullable CatchUp catchUp;
     private @Nullable ShardRecordWriter memory;
 
     ShardGate(
@@ -41,7 +41,7 @@ final class ShardGate implements SlotTakeover.Keeping, SlotImports.Lane {
             Custody custody,
             SourceNodes nodes,
             ShardArrival source,
-            CopyProgress progress,
+            ShardProgress progress,
             LongSupplier clock,
             Check check) {
         this.progress = progress;
@@ -87,7 +87,7 @@ final class ShardGate implements SlotTakeover.Keeping, SlotImports.Lane {
     }
 
     void streams(StreamCopy by, Planner withTimes, CatchUp at) {
-        pace = at;
+        catchUp = at;
         copy = by;
         planner = withTimes;
     }
@@ -123,8 +123,8 @@ final class ShardGate implements SlotTakeover.Keeping, SlotImports.Lane {
     public void gained(BitSet slots, boolean late) throws RetryLaterException, InterruptedException {
         if (memory != null) {
             memory.gained(slots, late);
-            if (late && pace != null) {
-                pace.again();
+            if (late && catchUp != null) {
+                catchUp.again();
             }
         }
     }

@@ -8,7 +8,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Writes the target's record of one source shard during one session. Confined to one thread. */
-final class ShardRecordWriter implements CatchUp.Memory {
+final class ShardRecordWriter {
 
     private final CopySession session;
     private @Nullable ShardRecord record;
@@ -56,13 +56,12 @@ final class ShardRecordWriter implements CatchUp.Memory {
         }
     }
 
-    @Override
-    public ShardRecord.Phase phase() {
+    ShardRecord.Phase phase() {
         return record().phase();
     }
 
-    @Override
-    public void become(ShardRecord.Phase phase) throws RetryLaterException, InterruptedException {
+    /** Records a phase as {@link #writeSafely} does. */
+    void become(ShardRecord.Phase phase) throws RetryLaterException, InterruptedException {
         writeSafely(record().in(phase));
     }
 }

@@ -3,7 +3,6 @@ package dev.lockstep.sync.internal.psync;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
@@ -96,28 +95,27 @@ public final class SlotGate {
             if (command == null) {
                 continue;
             }
-            if (isFlush(command)) {
-                checkAlone();
+            if (isFlush(command) && !SlotDecision.mayFlush(takeover.mine(), custody.slots(lane))) {
+                throw new SlotsMovedException(
+                        "source shard " + custody.shard(lane) + " was flushed while slots were on their way");
             }
             removes &= command == ReplicatedCommand.DEL || command == ReplicatedCommand.UNLINK;
             for (int key : command.keys().ifAny(words)) {
                 slots.add(words.slot(key));
             }
         }
-        if (removes && slots.stream().allMatch(slot -> custody.hasGiven(lane, slot)) && !takesAny(slots)) {
-            if (unit.to() <= custody.givenAt(lane)) {
-                throw new SlotsMovedException("the target lost what was removed from a slot before it was given away");
-            }
-            return false; // removes leftovers of a slot that has moved away
+        SlotDecision removal = removes && slots.stream().allMatch(slot -> custody.hasGiven(lane, slot))
+                ? SlotDecision.ofRemoval(takeover.mine(), slots, unit.to(), custody.givenAt(lane))
+                : null;
+        if (removal == SlotDecision.ORDER_UNKNOWN) {
+            throw new SlotsMovedException("the target lost what was removed from a slot before it was given away");
+        }
+        if (removal == SlotDecision.SKIP) {
+            return false;
         }
         slots.removeIf(slot -> custody.holder(slot) == lane);
         takeover.clear(slots, unit.to());
         return !isStillThere(unit);
-    }
-
-    private boolean takesAny(Set<Integer> slots) throws RetryLaterException, InterruptedException {
-        SlotView mine = takeover.mine();
-        return slots.stream().anyMatch(mine::takes);
     }
 
     /** A migration that failed halfway leaves a stale copy of a key that the other shard still has. */
@@ -133,14 +131,5 @@ public final class SlotGate {
     /** Whether the last unit waited so long that the units after it are late. */
     public boolean hasWaitedLong() {
         return waited > LONG_NANOS;
-    }
-
-    /** A flush concerns the slots that the server had at that time. */
-    private void checkAlone() throws RetryLaterException, InterruptedException {
-        SlotView mine = takeover.mine();
-        if (!mine.isAtRest() || !mine.owned().equals(custody.slots(lane))) {
-            throw new SlotsMovedException(
-                    "source shard " + custody.shard(lane) + " was flushed while slots were on their way");
-        }
     }
 }

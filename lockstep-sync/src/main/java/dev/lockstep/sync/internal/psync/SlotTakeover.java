@@ -72,16 +72,16 @@ public final class SlotTakeover {
             return;
         }
         long received = keeping.received();
-        SlotRound round = ask(slots);
+        SlotDecision.Views views = ask(slots);
         for (int slot : slots) {
-            if (!round.isOrdered(slot)) {
+            if (SlotDecision.of(views, slot) == SlotDecision.ORDER_UNKNOWN) {
                 throw new SlotsMovedException("slot " + slot + " did not go from source shard "
                         + custody.shard(custody.holder(slot)) + " to " + custody.shard(lane)
                         + ", where something was done to it (offset " + offset + ")");
             }
         }
-        await(round);
-        take(round);
+        await(views);
+        take(views);
         clearedTo = received;
     }
 
@@ -93,10 +93,10 @@ public final class SlotTakeover {
     public void takeImported(BitSet slots) throws RetryLaterException, InterruptedException {
         long since = clock.getAsLong();
         for (List<Integer> left = notOwn(slots); !left.isEmpty(); left = notOwn(slots)) {
-            SlotRound round = ask(Set.copyOf(left));
-            if (left.stream().allMatch(round::isComplete)) {
-                await(round);
-                take(round);
+            SlotDecision.Views views = ask(Set.copyOf(left));
+            if (left.stream().allMatch(slot -> SlotDecision.of(views, slot) == SlotDecision.TAKE_OVER)) {
+                await(views);
+                take(views);
                 since = clock.getAsLong();
             } else if (clock.getAsLong() - since > LOOK_AGAIN_NANOS) {
                 throw new SlotsMovedException("slots that source shard " + custody.shard(lane)
@@ -132,7 +132,7 @@ public final class SlotTakeover {
     }
 
     /** Asks the primary of the lane's shard, and the primaries of the lanes that held the slots which it owns or imports. */
-    private SlotRound ask(Set<Integer> besides) throws RetryLaterException, InterruptedException {
+    private SlotDecision.Views ask(Set<Integer> besides) throws RetryLaterException, InterruptedException {
         keeping.check();
         SlotView mine = mine();
         BitSet slots = mine.taken();
@@ -148,17 +148,17 @@ public final class SlotTakeover {
                 theirs.put(holder, nodes.view(custody.shard(holder)));
             }
         }
-        return new SlotRound(mine, holders, theirs);
+        return new SlotDecision.Views(mine, holders, theirs);
     }
 
-    private void await(SlotRound round) throws RetryLaterException, InterruptedException {
-        Map<Integer, Long> offsets = round.offsets();
+    private void await(SlotDecision.Views views) throws RetryLaterException, InterruptedException {
+        Map<Integer, Long> offsets = views.offsets();
         long since = clock.getAsLong();
         try {
             while (!custody.await(lane, offsets, clock, LOOK_NANOS)) {
                 keeping.check();
                 if (clock.getAsLong() - since > LOOK_AGAIN_NANOS) {
-                    checkHistories(round);
+                    checkHistories(views);
                     since = clock.getAsLong();
                 }
             }
@@ -168,8 +168,8 @@ public final class SlotTakeover {
     }
 
     /** After a failover the awaited offsets may belong to another history. */
-    private void checkHistories(SlotRound round) throws RetryLaterException, InterruptedException {
-        for (Map.Entry<Integer, SourceNodes.Seen> each : round.theirs().entrySet()) {
+    private void checkHistories(SlotDecision.Views views) throws RetryLaterException, InterruptedException {
+        for (Map.Entry<Integer, SourceNodes.Seen> each : views.theirs().entrySet()) {
             String shard = custody.shard(each.getKey());
             String history = each.getValue().position().history();
             if (!nodes.view(shard).position().history().equals(history)) {
@@ -180,16 +180,17 @@ public final class SlotTakeover {
     }
 
     /** Assigns the completely migrated slots to the lane. */
-    private void take(SlotRound round) throws RetryLaterException, InterruptedException {
+    private void take(SlotDecision.Views views) throws RetryLaterException, InterruptedException {
         BitSet gained = new BitSet();
         BitSet ordered = new BitSet();
         boolean late = false;
-        for (Map.Entry<Integer, Integer> each : round.holders().entrySet()) {
+        for (Map.Entry<Integer, Integer> each : views.holders().entrySet()) {
             int slot = each.getKey();
             int holder = each.getValue();
-            if (custody.holder(slot) == holder && round.isOrdered(slot)) {
+            SlotDecision decision = SlotDecision.of(views, slot);
+            if (custody.holder(slot) == holder && decision != SlotDecision.ORDER_UNKNOWN) {
                 ordered.set(slot);
-                if (round.isComplete(slot)) {
+                if (decision == SlotDecision.TAKE_OVER) {
                     gained.set(slot);
                     late |= holder != Custody.NOBODY && custody.isGraceful(holder);
                 }
@@ -211,13 +212,13 @@ public final class SlotTakeover {
      * @return whether the lane has exactly its shard's slots, and none is importing
      */
     public boolean settle() throws RetryLaterException, InterruptedException {
-        SlotRound round = ask(Set.of());
+        SlotDecision.Views views = ask(Set.of());
         settledAt = clock.getAsLong();
-        if (custody.await(round.offsets(), clock, LOOK_NANOS)) {
-            take(round);
+        if (custody.await(views.offsets(), clock, LOOK_NANOS)) {
+            take(views);
         }
-        return round.mine().arriving().isEmpty()
-                && custody.slots(lane).equals(round.mine().owned());
+        return views.mine().arriving().isEmpty()
+                && custody.slots(lane).equals(views.mine().owned());
     }
 
     /** Whether it is time to {@link #settle} again. */
@@ -246,7 +247,7 @@ public final class SlotTakeover {
                 throw new RetryLaterException("a source shard has not heard yet that its slots have moved");
             }
         }
-        await(new SlotRound(mine, Map.of(), theirs));
+        await(new SlotDecision.Views(mine, Map.of(), theirs));
         return mine;
     }
 

@@ -1,11 +1,12 @@
 package dev.lockstep.sync.internal.psync;
 
+import dev.lockstep.sync.internal.apply.ModuleTrial;
 import dev.lockstep.sync.internal.apply.SnapshotKeys;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyHashes;
-import dev.lockstep.sync.internal.outlet.CopyNotes;
-import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
-import dev.lockstep.sync.internal.outlet.DeploymentIdentity;
+import dev.lockstep.sync.internal.key.KeyMap;
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.LossGuard;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.spool.Generation;
@@ -13,116 +14,151 @@ import dev.lockstep.sync.internal.spool.SnapshotFile;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SourceLostDataException;
+import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
-import java.util.Locale;
-import java.util.Objects;
+import java.util.BitSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps a standby from being emptied by a source shard that has come back without its data. Confined to one thread. */
+/** Checks that a snapshot may replace the target's keys, before any of it is applied. Confined to one thread. */
 final class SnapshotChecks {
-    /* Applications write again at once, so such a source is hardly ever empty. The test is how many of the target's keys its
-     * snapshot has. Within one history the source has deleted the others itself, and the target follows as it would in the stream. */
 
     private static final Set<ShardRecord.Phase> AFTER_LIVE = Set.of(ShardRecord.Phase.LIVE, ShardRecord.Phase.BEHIND);
 
     private final CopySession session;
-    private final CopyNotes notes;
+    private final CopyContext context;
+    private final Generation generation;
 
-    SnapshotChecks(CopySession session) {
+    SnapshotChecks(CopySession session, Generation generation) {
         this.session = session;
-        this.notes = session.notes();
-    }
-
-    /** The copy is live: from now on it holds something to lose. */
-    void arm() throws RetryLaterException, InterruptedException {
-        String process = "";
-        try {
-            process = Objects.requireNonNullElse(session.reader().runId(), "");
-        } catch (RetryLaterException | OperatorNeededException away) {
-            // The stream comes from a replica. Without the id, the next new history is counted in any case.
-        }
-        notes.write(Note.LIVE, process);
-        notes.write(Note.SOURCE, DeploymentIdentity.asTyped(session.reader().deployment()));
-        String lost = notes.read(Note.LOST);
-        if (lost != null && lost.startsWith(session.lane() + " ")) {
-            notes.remove(Note.LOST); // a server with the old history has taken over
-        }
-        session.context().noteLive(session.lane());
+        this.context = session.context();
+        this.generation = generation;
     }
 
     /**
-     * Checks a snapshot before any of it is applied.
-     *
-     * @param remembered null if the target has no record of the shard
-     * @return whether the user has accepted a loss, however large
-     * @throws OperatorNeededException if the source has lost its data
+     * @param stored null if the target has no record of the shard
+     * @throws OperatorNeededException if the copy must not go on
      */
-    boolean check(@Nullable ShardRecord remembered, Generation generation)
-            throws IOException, RetryLaterException, InterruptedException {
+    void run(@Nullable ShardRecord stored) throws RetryLaterException, InterruptedException {
         SnapshotFile snapshot = generation.snapshot();
-        String process = notes.read(Note.LIVE);
-        String lost = notes.read(Note.LOST);
-        // Older releases wrote no note.
-        boolean wasLive = process != null || (remembered != null && AFTER_LIVE.contains(remembered.phase()));
-        if (snapshot == null || (!wasLive && lost == null)) {
+        if (snapshot != null) {
+            SnapshotKeys keys = new SnapshotKeys(snapshot);
+            if (!checkLoss(stored, keys) && !context.options().emptiesTarget) {
+                checkSourceHasKeys(keys);
+            }
+            checkValuesCross(keys);
+        }
+        if (stored != null) { // before a first copy, the preflight has looked at all shards
+            checkNoConflicts();
+        }
+    }
+
+    /** Returns whether the user has accepted a loss, however large. */
+    private boolean checkLoss(@Nullable ShardRecord stored, SnapshotKeys keys)
+            throws RetryLaterException, InterruptedException {
+        LossGuard guard = session.lossGuard();
+        String runId = guard.runIdWhenLive(session.lane());
+        boolean foundBefore = guard.hasFoundLoss();
+        boolean wasLive = runId != null || (stored != null && AFTER_LIVE.contains(stored.phase()));
+        if (!wasLive && !foundBefore) {
             return false;
         }
-        if (session.context().acceptsLoss(session.lane())) {
-            notes.remove(Note.LOST);
+        if (guard.acceptLoss()) {
             return true;
         }
-        if (lost == null && goesOn(remembered, generation, process)) {
-            return false;
-        }
-        Sweep.Count keys = count(generation, snapshot);
-        // Keys that applications write again do not end a refusal: the old values are still lost.
-        if (lost == null) {
-            if (2 * keys.lacking() <= keys.all()) {
-                return false;
-            }
-            lost = session.lane() + " " + session.reader().primary();
-            notes.write(Note.LOST, lost);
-        }
-        session.source()
-                .abandon(generation, "the source has lost its data"); // it may have them again at the next start
-        throw new SourceLostDataException(String.format(
-                Locale.ROOT,
-                "The source %s has lost its data: it came back with a new history. A copy would remove %,d of the %,d keys"
-                        + " that the target holds of the shard, so nothing was changed. Move the application to the target. Or,"
-                        + " once the source has what you want to keep, make the target equal to it: start with --accept-loss",
-                lost.substring(lost.indexOf(' ') + 1),
-                keys.lacking(),
-                keys.all()));
-    }
-
-    /** Whether the source is as it was. A running server begins a new history too, after repl-backlog-ttl without a replica. */
-    private boolean goesOn(@Nullable ShardRecord remembered, Generation generation, @Nullable String process)
-            throws RetryLaterException, InterruptedException {
-        String history = generation.origin().history();
-        return (remembered != null && remembered.history().equals(history))
-                || (process != null && process.equals(session.reader().runId()));
-    }
-
-    private Sweep.Count count(Generation generation, SnapshotFile snapshot)
-            throws IOException, RetryLaterException, InterruptedException {
-        KeyHashes present = session.context().noKeys();
-        Sweep.Count sum = new Sweep.Count(0, 0);
-        do {
+        if (foundBefore || !isSameSource(stored, runId)) {
             try {
-                new SnapshotKeys(snapshot).forEach((database, key) -> {
-                    DatabaseKey there = session.context().selection().atTarget(new DatabaseKey(database, key));
-                    present.add(there.database(), there.name());
-                });
-            } catch (IOException e) {
-                session.source().check(generation); // a lost source may have caused the generation to be discarded
+                guard.check(session.lane(), "with a new history", suspect(keys));
+            } catch (SourceLostDataException e) {
+                session.source()
+                        .abandon(
+                                generation, "the source has lost its data"); // it may have them again at the next start
                 throw e;
-            } catch (OperatorNeededException e) {
-                throw session.giveUp(generation, e);
             }
-            Sweep.Count part = session.sweep().count(present);
-            sum = new Sweep.Count(part.all(), sum.lacking() + part.lacking());
-        } while (present.nextPart());
-        return sum;
+        }
+        return false;
+    }
+
+    /** A running server begins a new history too, after repl-backlog-ttl without a replica. */
+    private boolean isSameSource(@Nullable ShardRecord stored, @Nullable String runId)
+            throws RetryLaterException, InterruptedException {
+        return (stored != null && stored.history().equals(generation.origin().history()))
+                || (runId != null && runId.equals(session.reader().runId()));
+    }
+
+    private LossGuard.Suspect suspect(SnapshotKeys keys) {
+        return new LossGuard.Suspect() {
+            @Override
+            public Sweep.Count countKeys() throws RetryLaterException, InterruptedException {
+                KeyHashes present = context.newBoundedKeySet();
+                Sweep.Count sum = new Sweep.Count(0, 0);
+                do {
+                    read(() -> keys.forEach((database, key) -> {
+                        DatabaseKey there = context.selection().atTarget(new DatabaseKey(database, key));
+                        present.add(there.database(), there.name());
+                    }));
+                    Sweep.Count part = session.sweep().count(present);
+                    sum = new Sweep.Count(part.all(), sum.lacking() + part.lacking());
+                } while (present.nextPart());
+                return sum;
+            }
+
+            @Override
+            public String primary() throws RetryLaterException, InterruptedException {
+                return session.reader().primary();
+            }
+        };
+    }
+
+    /** An empty source is usually the wrong one, or has lost its data. So it empties the target only if the user asked for that. */
+    private void checkSourceHasKeys(SnapshotKeys keys) throws RetryLaterException, InterruptedException {
+        long ownKeys;
+        try {
+            ownKeys = keys.ownOnly();
+        } catch (IOException e) {
+            throw session.unreadable(generation, e);
+        }
+        if (ownKeys < 0 || !session.sweep().findsSome()) {
+            return;
+        }
+        if (session.reader().keys() > ownKeys) {
+            session.source().abandon(generation, "the source was empty");
+            throw new RetryLaterException("the source was empty, and has keys now, which are asked for");
+        }
+        session.progress().sourceIsEmpty();
+        throw RetryLaterException.emptySource();
+    }
+
+    /** A copy that would stop at a value does so before it has replaced a key of the target. */
+    private void checkValuesCross(SnapshotKeys keys) throws RetryLaterException, InterruptedException {
+        BitSet slots = session.slots().get();
+        read(() -> keys.requireAllCross(
+                context.targetFormat(),
+                new ModuleTrial(session.primaries(), context.selection()),
+                context.losses(),
+                (database, key) -> slots.get(KeySlot.of(key))
+                        && context.selection().takesAtSource(DatabaseKey.of(database, key))));
+    }
+
+    private void checkNoConflicts() throws RetryLaterException, InterruptedException {
+        String conflicts =
+                context.selection().map().isNone() ? null : session.reader().conflicts(context.selection());
+        if (conflicts != null) {
+            throw new OperatorNeededException("The copy stops, because " + conflicts + ". " + KeyMap.ADVICE);
+        }
+    }
+
+    private interface Walk {
+        void run() throws IOException, RetryLaterException, InterruptedException;
+    }
+
+    private void read(Walk walk) throws RetryLaterException, InterruptedException {
+        try {
+            walk.run();
+        } catch (IOException e) {
+            throw session.unreadable(generation, e);
+        } catch (OperatorNeededException e) {
+            throw session.giveUp(generation, e);
+        }
     }
 }

@@ -20,8 +20,6 @@ final class StreamFollower {
     private static final long SETTLE_EVERY = TimeUnit.SECONDS.toNanos(1);
     private static final Duration LATE_KEYS = Duration.ofSeconds(1);
     private static final int COMMANDS_TOGETHER = 2_048;
-    /** With more lag a live copy counts as behind. */
-    private static final long MOST_LAG_MILLIS = 1_000;
 
     /** The shard's copy, as the follower needs it. */
     interface Owner {
@@ -75,7 +73,7 @@ final class StreamFollower {
                 context.selection(),
                 context.wallClock(),
                 generation.arrivals());
-        CatchUp pace = new CatchUp(memory, planner, doubts, session, generation);
+        CatchUp catchUp = new CatchUp(memory, planner, doubts, session, generation);
         StreamCopy copy = new StreamCopy(
                 new CommandStream(generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK),
                 record,
@@ -83,19 +81,19 @@ final class StreamFollower {
                 new CrossSlots(session.primaries(), session.slots(), context.selection(), context.libraries()),
                 new TransactionSender(queue, session.primaries(), record, doubts, keptDoubts, owner::diverged),
                 doubts,
-                pace,
+                catchUp,
                 gate == null ? null : gate.gate(),
                 new ForeignCommands(session.reader(), context.leftOut()),
                 new Touches(context.touched(), context.selection()),
                 new MappedKeys(session.reader(), context.selection()));
         if (gate != null) {
-            gate.streams(copy, planner, pace);
+            gate.streams(copy, planner, catchUp);
         }
-        follow(copy, pace, doubts, repair);
+        follow(copy, catchUp, doubts, repair);
         copy.drain();
     }
 
-    private void follow(StreamCopy copy, CatchUp pace, KeysInDoubt doubts, KeyRepair repair)
+    private void follow(StreamCopy copy, CatchUp catchUp, KeysInDoubt doubts, KeyRepair repair)
             throws RetryLaterException, InterruptedException, IOException {
         DurableFrontier durable =
                 new DurableFrontier(session.replicated(), memory.record().offset(), context.now());
@@ -104,12 +102,12 @@ final class StreamFollower {
         Promptness promptness = new Promptness(generation.end(), context::now);
         Promptness repaired = new Promptness(generation.end(), context::now, LATE_KEYS);
         while (!owner.isStopped()) {
-            if (pace.isLive() && !guarded) {
-                new SnapshotChecks(session).arm(); // before the progress shows the caller that the copy is live
+            if (catchUp.isLive() && !guarded) {
+                session.armLossGuard();
                 guarded = true;
             }
             session.progress().phase(memory.phase());
-            copy.turn(pace.isPatient());
+            copy.turn(catchUp.isPatient());
             session.check(generation);
             if (gate != null) {
                 gate.publish();
@@ -117,22 +115,18 @@ final class StreamFollower {
             }
             doubts.at(copy.frontier());
             long lag = session.progress().stream(doubts.heldUpTo(), copy.frontier(), generation.end(), copy.units());
-            boolean streams = session.source().isStreaming();
-            pace.turn(
-                    copy,
-                    promptness.isPrompt(copy.frontier(), generation.end()) && settled && streams,
-                    lag > MOST_LAG_MILLIS || !streams);
-            if (pace.mayRepair()) {
+            boolean prompt = promptness.isPrompt(copy.frontier(), generation.end());
+            catchUp.turn(copy, new LiveDecision.Stream(session.source().isStreaming(), lag, prompt, settled));
+            boolean repairKeepsUp = false;
+            if (LiveDecision.mayRepair(catchUp.stage())) {
                 repair.turn(copy, generation);
+                repairKeepsUp = !repair.isDone() && repaired.isPrompt(doubts.heldUpTo(), copy.frontier());
             } else {
                 repair.rest(copy);
             }
-            // While unknown commands keep arriving, some key is always in doubt.
-            if (repair.isDone() || (pace.mayRepair() && repaired.isPrompt(doubts.heldUpTo(), copy.frontier()))) {
-                pace.repaired();
-                if (pace.isLive()) {
-                    owner.equal();
-                }
+            if (LiveDecision.goesLive(catchUp.stage(), repair.isDone(), repairKeepsUp)) {
+                catchUp.goLive();
+                owner.equal();
             }
             if (durable.turn(copy.resumable(), context.now())) {
                 memory.write(memory.record()

@@ -45,7 +45,7 @@ class ShardProgressTest {
         progress.phase(ShardRecord.Phase.BEHIND);
         progress.phase(ShardRecord.Phase.LIVE);
         progress.ended(new OperatorNeededException("it cannot go on"));
-        progress.ended(null);
+
         assertThat(told)
                 .containsExactly(
                         "shard FULL_COPY",
@@ -86,7 +86,7 @@ class ShardProgressTest {
         nanos += 5_000_000_000L;
         assertThat(progress.now().lagMillis()).as("since it has written").isEqualTo(5_000);
 
-        progress.marks(10, 20, 1, 300);
+        progress.marks(10, 20, 300);
         nanos += 1_000_000_000L;
         assertThat(progress.now().lagMillis()).as("key by key").isEqualTo(1_300);
     }

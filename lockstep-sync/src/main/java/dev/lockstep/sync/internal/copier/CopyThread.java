@@ -1,0 +1,169 @@
+package dev.lockstep.sync.internal.copier;
+
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A thread that copies some of the source, until it is stopped or a failure lasts. Thread-safe.
+ *
+ * <p>It runs a series of sessions. Each connects to the target, reads its progress there, and resumes from that. Any failure ends the
+ * session. So there is one way to resume, whether a connection was lost, a primary replaced, or this process killed.
+ */
+public abstract class CopyThread {
+
+    private static final Logger LOG = LoggerFactory.getLogger(CopyThread.class);
+    private static final long FIRST_PAUSE_MILLIS = 100;
+    private static final long LAST_PAUSE_MILLIS = 3_000;
+
+    private final String subject;
+    private final Thread thread;
+    private final AtomicLong setbacks = new AtomicLong();
+    private volatile boolean stopped;
+    private volatile @Nullable RuntimeException failure;
+
+    /** Guarded by this. */
+    private boolean interruptible;
+
+    /** @param subject what it copies, as the beginning of a sentence */
+    protected CopyThread(String threadName, String subject) {
+        this.subject = subject;
+        this.thread = new Thread(this::run, threadName);
+        thread.setDaemon(true);
+    }
+
+    /** Runs from connecting to the first failure, or until {@link #isStopped}. */
+    protected abstract void runSession() throws RetryLaterException, InterruptedException;
+
+    /** A number that grows when a session achieves something. The pause before the next session is short then. */
+    protected abstract long achieved();
+
+    /** The progress of each shard that it copies. */
+    protected abstract List<ShardProgress> shards();
+
+    public final void start() {
+        thread.start();
+    }
+
+    private void run() {
+        try {
+            for (long pause = FIRST_PAUSE_MILLIS; !stopped; pause = Math.min(LAST_PAUSE_MILLIS, 2 * pause)) {
+                long before = achieved();
+                try {
+                    runSession();
+                } catch (RetryLaterException e) {
+                    if (!stopped) { // the stop itself may have caused the failure
+                        LOG.info("{}: {}; going on soon", this, e.getMessage());
+                        setback(String.valueOf(e.getMessage()));
+                    }
+                }
+                pause = achieved() > before ? FIRST_PAUSE_MILLIS : pause;
+                Thread.sleep(stopped ? 0 : pause);
+            }
+            ended(null);
+        } catch (InterruptedException e) {
+            ended(null);
+        } catch (RuntimeException e) {
+            ended(e);
+        } catch (Error e) { // such as OutOfMemoryError: a waiting caller must learn of it
+            ended(new OperatorNeededException(subject + " cannot be copied any further: " + e, e));
+            throw e;
+        }
+    }
+
+    /**
+     * The last thing that the thread does.
+     *
+     * @param why null if it was stopped
+     */
+    protected void ended(@Nullable RuntimeException why) {
+        if (why != null) {
+            RuntimeException forUser = OperatorNeededException.forUser(why);
+            failure = forUser;
+            shards().forEach(shard -> shard.ended(forUser));
+        }
+    }
+
+    /** Reports a failure that may pass. */
+    public final void setback(String why) {
+        setbacks.incrementAndGet();
+        shards().forEach(shard -> shard.setback(why));
+    }
+
+    /** Counts the failures so far. */
+    public final long setbacks() {
+        return setbacks.get();
+    }
+
+    /** @throws SyncException if a failure has ended the thread */
+    public final void throwFailure() {
+        RuntimeException why = failure;
+        if (why != null) {
+            throw new SyncException(String.valueOf(why.getMessage()), why);
+        }
+    }
+
+    protected final boolean isStopped() {
+        return stopped;
+    }
+
+    /** From now on a stop interrupts the session, because the next one can resume anywhere. */
+    protected final synchronized void allowInterrupt() throws InterruptedException {
+        interruptible = true;
+        if (stopped) {
+            throw new InterruptedException();
+        }
+    }
+
+    /** From now on a stop waits until the session has committed the transactions in flight. */
+    protected final synchronized void forbidInterrupt() {
+        interruptible = false;
+    }
+
+    private synchronized void askToStop() {
+        stopped = true;
+        if (interruptible) {
+            thread.interrupt();
+        }
+    }
+
+    /** Interrupts the thread in any case, and waits for its end. */
+    public final void stopNow() throws InterruptedException {
+        askToStop();
+        thread.interrupt();
+        thread.join();
+    }
+
+    /** Stops threads together. One that has not ended within the timeout is interrupted. */
+    public static void stopAll(List<? extends CopyThread> copies, Duration timeout) {
+        copies.forEach(CopyThread::askToStop);
+        boolean interrupted = false;
+        for (CopyThread copy : copies) {
+            try {
+                copy.thread.join(timeout.toMillis());
+                if (copy.thread.isAlive()) {
+                    copy.thread.interrupt();
+                    copy.thread.join(1_000);
+                }
+            } catch (InterruptedException e) {
+                interrupted = true;
+                copy.thread.interrupt();
+            }
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Names it in the log. */
+    @Override
+    public String toString() {
+        return subject;
+    }
+}

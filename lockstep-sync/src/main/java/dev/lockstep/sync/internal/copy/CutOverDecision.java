@@ -1,0 +1,149 @@
+package dev.lockstep.sync.internal.copy;
+
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.sync.internal.copy.SourcePause.PausedAt;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides what a cut-over does next: pure functions, one for the end of each step. Each calls the cut-over off with a
+ * {@link SyncException} that says why, and in which state that leaves both sides.
+ */
+final class CutOverDecision {
+
+    /* Every write that the source acknowledged is at or below the offsets that were read after the pause began. So a target that
+     * has reached them holds everything. The proof checks that before anything is removed.
+     *
+     * An early comparison relies on the stream to name every change. A setback of the copy, or a new history of the source, may leave
+     * a gap in that. So either one voids what was compared before. */
+
+    private static final int COMPARISONS = 3;
+    private static final Duration LONGEST_WAIT = Duration.ofSeconds(30);
+
+    /** In their usual order. */
+    enum Step {
+        /** Compare all keys while writes go on, and then those that have changed, until few are left. */
+        COMPARE_EARLY,
+        PAUSE,
+        /** Wait until the target has all that the source had when its writes were paused. */
+        APPLY_THE_REST,
+        COMPARE,
+        /** Wait for what the source has replicated during the comparison: the pings to its replicas. */
+        APPLY_THE_PINGS,
+        END_COPY,
+        /** Remove the copy's records from the target, and hold the pause. The last step. */
+        HAND_OVER,
+        /** The last step if the two sides differ. The target stays a copy. */
+        REPORT_UNEQUAL
+    }
+
+    /** What must stay the same from the beginning of an early comparison to the end of the cut-over. */
+    record Calm(long setbacks, Map<String, String> histories) {}
+
+    private CutOverDecision() {}
+
+    /**
+     * @param attempt counts the early comparisons from 1
+     * @param lostTrack why the comparison no longer knows which keys have changed; null if it does
+     */
+    static Step afterEarlyComparison(int attempt, boolean mayBeEqual, @Nullable String lostTrack) {
+        if (!mayBeEqual) {
+            return Step.REPORT_UNEQUAL;
+        }
+        if (lostTrack == null) {
+            return Step.PAUSE;
+        }
+        if (attempt == COMPARISONS) {
+            throw new SyncException("The comparison began " + COMPARISONS + " times, and each time lost track of"
+                    + " the keys that changed; last because " + lostTrack
+                    + ". No write was paused, and the copy is"
+                    + " unchanged. Try again, or add --compare-paused to compare everything while writes are paused");
+        }
+        return Step.COMPARE_EARLY;
+    }
+
+    /** @param since when the early comparison began; null without one */
+    static Step afterPause(@Nullable Calm since, List<PausedAt> positions) {
+        if (since != null
+                && positions.stream()
+                        .anyMatch(at -> !at.history().equals(since.histories().get(at.shard())))) {
+            throw new SyncException("A primary of the source was replaced while the two were compared. The source"
+                    + " takes writes again, and the copy is unchanged; start the cut-over again");
+        }
+        return Step.APPLY_THE_REST;
+    }
+
+    /** What a copy by PSYNC lacks of the paused primaries' streams, as text for the user; null if nothing. */
+    static @Nullable String lacking(List<PausedAt> positions, List<SyncProgress.Lane> progress) {
+        for (PausedAt paused : positions) {
+            SyncProgress.Lane copy = progress.stream()
+                    .filter(each -> each.shard().equals(paused.shard()))
+                    .findFirst()
+                    .orElse(null);
+            if (copy == null || copy.phase() != SyncProgress.Phase.LIVE) {
+                return "The copy of shard " + paused.shard() + " was not live";
+            }
+            if (copy.applied() < paused.offset()) {
+                return "The target still lacked " + (paused.offset() - copy.applied()) + " bytes of shard "
+                        + paused.shard();
+            }
+        }
+        return null;
+    }
+
+    /**
+     * @param step {@link Step#APPLY_THE_REST} or {@link Step#APPLY_THE_PINGS}; returned again while the wait goes on
+     * @param pauses false if the user has stopped the writes; no client waits for the cut-over then, so it has no time limit
+     */
+    static Step whileApplying(Step step, @Nullable String lacking, boolean pauses, Duration waited) {
+        if (lacking == null) {
+            return step == Step.APPLY_THE_REST ? Step.COMPARE : Step.END_COPY;
+        }
+        if (pauses && waited.compareTo(LONGEST_WAIT) > 0) {
+            throw new SyncException(lacking + " " + LONGEST_WAIT.toSeconds()
+                    + " s after writes were paused. The source takes writes again, and the copy is"
+                    + " unchanged; try again when it lags less");
+        }
+        return step;
+    }
+
+    /**
+     * @param writtenTo a primary that has run a write since the user stopped the writes; null if none has
+     * @param hindered whether the copy has had a setback since the comparison began. Its progress does not show a lost target.
+     */
+    static Step afterComparison(boolean equal, @Nullable String writtenTo, boolean hindered) {
+        requireNoWrite(writtenTo);
+        requireNoSetback(hindered);
+        return equal ? Step.APPLY_THE_PINGS : Step.REPORT_UNEQUAL;
+    }
+
+    static Step afterEndOfCopy(@Nullable String lacking, @Nullable String writtenTo, boolean hindered) {
+        requireNoSetback(hindered);
+        if (lacking != null) {
+            throw new SyncException(
+                    "The copy ended before the cut-over was done. The source takes writes again; start it again");
+        }
+        requireNoWrite(writtenTo);
+        return Step.HAND_OVER;
+    }
+
+    private static void requireNoWrite(@Nullable String writtenTo) {
+        if (writtenTo != null) {
+            throw new SyncException("A client has written to " + writtenTo + " of the source during the cut-over;"
+                    + " expected no write (--writes-stopped). The copy is unchanged. Stop all writers, and start"
+                    + " the cut-over again");
+        }
+    }
+
+    private static void requireNoSetback(boolean hindered) {
+        if (hindered) {
+            throw new SyncException(
+                    "The target was lost for a moment while it was compared, or something else hindered the"
+                            + " copy; expected that nothing did. The source takes writes again; see that the servers of the target"
+                            + " keep running, and start again");
+        }
+    }
+}

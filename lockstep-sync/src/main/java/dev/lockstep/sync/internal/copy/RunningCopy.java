@@ -1,0 +1,199 @@
+package dev.lockstep.sync.internal.copy;
+
+import dev.lockstep.sync.CutOver;
+import dev.lockstep.sync.Proof;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.sync.internal.copier.Copier;
+import dev.lockstep.sync.internal.copier.CopyEvents;
+import dev.lockstep.sync.internal.keywise.KeywiseCopy;
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.CopyOptions;
+import dev.lockstep.sync.internal.outlet.CopyRecord;
+import dev.lockstep.sync.internal.outlet.LeaseKeeper;
+import dev.lockstep.sync.internal.preflight.CopyWay;
+import dev.lockstep.sync.internal.preflight.KnownDeployment;
+import dev.lockstep.sync.internal.preflight.PreflightRun;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.source.PsyncOffer;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NetworkThreads;
+import java.time.Duration;
+import java.util.Deque;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** A copy from its checks to its end: it opens both sides, takes the target, and starts the copier. Thread-safe. */
+public final class RunningCopy implements AutoCloseable {
+
+    private static final Logger LOG = LoggerFactory.getLogger(RunningCopy.class);
+    private static final long POLL_MILLIS = 20;
+
+    private final ServerAccess source;
+    private final CopyContext context;
+    private final LeaseKeeper keeper;
+    private final Copier copier;
+
+    /** Closes what the constructor opened, last first. */
+    private final Deque<Runnable> closers;
+
+    /**
+     * @param clock monotonic nanoseconds
+     * @param wallClock milliseconds since 1970
+     */
+    public static RunningCopy start(
+            Deployment source, Deployment target, CopyOptions options, LongSupplier clock, LongSupplier wallClock)
+            throws InterruptedException {
+        Deque<Runnable> closers = new ConcurrentLinkedDeque<>();
+        try {
+            return new RunningCopy(source, target, options, clock, wallClock, closers);
+        } catch (InterruptedException | RuntimeException e) {
+            runAll(closers.iterator());
+            throw e;
+        }
+    }
+
+    private RunningCopy(
+            Deployment from,
+            Deployment to,
+            CopyOptions options,
+            LongSupplier clock,
+            LongSupplier wallClock,
+            Deque<Runnable> closers)
+            throws InterruptedException {
+        this.closers = closers;
+        NetworkThreads threads = opened(NetworkThreads.start(), NetworkThreads::close);
+        this.source = opened(ServerAccess.open(from, threads, "lockstep-source"), ServerAccess::close);
+        ServerAccess target = opened(ServerAccess.open(to, threads, "lockstep-target"), ServerAccess::close);
+        CopyEvents events = new CopyEvents(options.listener);
+        this.context = new CopyContext(target, from.toString(), options, events::leftOut, clock, wallClock);
+
+        PreflightRun checks = new PreflightRun(source, target, options, wallClock);
+        PsyncOffer offer = checks.offer();
+        checks.require(offer);
+        KnownDeployment known = checks.checkOtherCopies();
+        this.keeper = opened(LeaseKeeper.start(context), LeaseKeeper::close);
+        if (keeper.memory().lanes().isEmpty()
+                || !known.isSourceOf(keeper.memory())) { // a copy that resumes checks each write
+            checks.checkMapping(offer);
+        }
+        TargetPreparation preparation = new TargetPreparation(context, events, known);
+        CopyRecord stored = preparation.prepare(keeper.memory());
+        try {
+            checks.checkOtherCopies(); // a copy in the other direction may have begun at the same time
+        } catch (SyncException | OperatorNeededException e) {
+            preparation.undo(stored);
+            throw e;
+        }
+        this.copier = startCopier(checks.way(offer, stored), stored, events);
+    }
+
+    private Copier startCopier(CopyWay way, CopyRecord stored, CopyEvents events) {
+        if (way.isKeywise()) {
+            KeywiseCopy keywise = new KeywiseCopy(
+                    source,
+                    context,
+                    events,
+                    detection -> events.keyByKey(way.warning(detection).toString()));
+            opened(keywise, Copier::close).start();
+            return keywise;
+        }
+        Optional.ofNullable(way.obstacle(context.own())).ifPresent(obstacle -> LOG.warn("{}", obstacle));
+        ShardCopies psync = new ShardCopies(source, context, events);
+        opened(psync, Copier::close).start(stored.lanes());
+        return psync;
+    }
+
+    private <T> T opened(T resource, Consumer<? super T> close) {
+        closers.push(() -> close.accept(resource));
+        return resource;
+    }
+
+    ServerAccess source() {
+        return source;
+    }
+
+    CopyContext context() {
+        return context;
+    }
+
+    LeaseKeeper keeper() {
+        return keeper;
+    }
+
+    Copier copier() {
+        return copier;
+    }
+
+    public List<SyncProgress.Lane> progress() {
+        return copier.progress();
+    }
+
+    /** Returns false if the bound passed first. */
+    public boolean awaitInStep(Duration bound) throws InterruptedException {
+        BooleanSupplier inStep = copier.inStep(bound);
+        long until = context.now() + bound.toNanos();
+        while (!inStep.getAsBoolean()) {
+            throwFailure();
+            if (context.now() - until > 0) {
+                return false;
+            }
+            Thread.sleep(POLL_MILLIS);
+        }
+        return true;
+    }
+
+    /** @param steps receives a line for the user at each step */
+    public CutOver cutOver(Duration hold, Proof proof, Consumer<String> steps) throws InterruptedException {
+        SourcePause pause = new SourcePause(source, !context.options().writesStopped, context::now);
+        CutOverRun run = new CutOverRun(this, pause, proof, steps);
+        boolean done = false;
+        try (pause) {
+            CutOver end = run.run(hold);
+            done = end.done();
+            return end;
+        } catch (OperatorNeededException e) {
+            throw e.forUser();
+        } finally {
+            if (done) {
+                closers.push(run::close);
+            } else {
+                run.close();
+            }
+        }
+    }
+
+    /** @throws SyncException if the copy has ended */
+    public void throwFailure() {
+        try {
+            keeper.throwFailure();
+            copier.throwFailure();
+        } catch (OperatorNeededException e) {
+            throw e.forUser();
+        }
+    }
+
+    @Override
+    public void close() {
+        runAll(closers.iterator());
+    }
+
+    /** Runs all of them, even if one throws. */
+    private static void runAll(Iterator<Runnable> closers) {
+        if (closers.hasNext()) {
+            try {
+                closers.next().run();
+            } finally {
+                runAll(closers);
+            }
+        }
+    }
+}

@@ -1,0 +1,110 @@
+package dev.lockstep.sync.internal.outlet;
+
+import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.trouble.SourceLostDataException;
+import dev.lockstep.topology.Deployment;
+import java.util.Locale;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps a target from being emptied by a source shard that has come back without its data. Confined to one thread.
+ *
+ * <p>Applications write again at once, so such a source is hardly ever empty. The test is how many of the target's keys it still has.
+ * The caller skips that test for a source that it has followed, since that one has deleted the other keys itself.
+ */
+public final class LossGuard {
+
+    /* Both ways of copying keep the same notes, so the guard holds when the way changes. */
+
+    /** The number of a copy that has all shards. */
+    public static final int ALL_SHARDS = 0;
+
+    /** A source shard that the target has not followed to its present state. */
+    public interface Suspect {
+
+        /** How many keys of the shard the target has, and how many of them the source lacks. */
+        Sweep.Count countKeys() throws RetryLaterException, InterruptedException;
+
+        /** The address of its primary. */
+        String primary() throws RetryLaterException, InterruptedException;
+    }
+
+    private final CopyContext context;
+    private final TargetStore store;
+    private final CopyNotes notes;
+    private final int number;
+
+    /** @param number of the source shard, or {@link #ALL_SHARDS} */
+    public LossGuard(CopyContext context, TargetStore store, int number) {
+        this.context = context;
+        this.store = store;
+        this.notes = new CopyNotes(store);
+        this.number = number;
+    }
+
+    /**
+     * Notes that the copy is live: from now on the target holds something to lose.
+     *
+     * @param runIds of the source's primaries, by the numbers of their shards
+     */
+    public void arm(Deployment source, Map<Integer, String> runIds) throws RetryLaterException, InterruptedException {
+        for (Map.Entry<Integer, String> shard : runIds.entrySet()) {
+            new CopyNotes(store, shard.getKey()).write(Note.LIVE, shard.getValue());
+        }
+        notes.write(Note.SOURCE, DeploymentIdentity.asTyped(source));
+        String lost = notes.read(Note.LOST);
+        if (lost != null && (number == ALL_SHARDS || lost.startsWith(number + " "))) {
+            notes.remove(Note.LOST); // a server that has the data has taken over
+        }
+        context.noteLive(number);
+    }
+
+    /** The run id that a shard's primary had when the copy was last live; null if it never was, or only with an older release. */
+    public @Nullable String runIdWhenLive(int shard) throws RetryLaterException, InterruptedException {
+        return new CopyNotes(store, shard).read(Note.LIVE);
+    }
+
+    /** Whether an earlier check has found a loss that the user has not accepted yet. */
+    public boolean hasFoundLoss() throws RetryLaterException, InterruptedException {
+        return notes.read(Note.LOST) != null;
+    }
+
+    /** Whether the user accepts a loss, however large. If so, this forgets the loss that was found. */
+    public boolean acceptLoss() throws RetryLaterException, InterruptedException {
+        boolean accepted = context.acceptsLoss(number);
+        if (accepted) {
+            notes.remove(Note.LOST);
+        }
+        return accepted;
+    }
+
+    /**
+     * Must precede the first write that follows the suspect.
+     *
+     * @param cameBack how the source has come back, as words for the message
+     * @throws SourceLostDataException if it lacks more than half of the target's keys, or did at an earlier check
+     */
+    public void check(int shard, String cameBack, Suspect suspect) throws RetryLaterException, InterruptedException {
+        String lost = notes.read(Note.LOST);
+        Sweep.Count keys = suspect.countKeys();
+        // Keys that applications write again do not end a refusal: the old values are still lost.
+        if (lost == null) {
+            if (2 * keys.lacking() <= keys.all()) {
+                return;
+            }
+            lost = shard + " " + suspect.primary();
+            notes.write(Note.LOST, lost);
+        }
+        throw new SourceLostDataException(String.format(
+                Locale.ROOT,
+                "The source %s has lost its data: it came back %s. A copy would remove %,d of the %,d keys"
+                        + " that the target holds of the shard, so nothing was changed. Move the application to the target. Or,"
+                        + " once the source has what you want to keep, make the target equal to it: start with --accept-loss",
+                lost.substring(lost.indexOf(' ') + 1),
+                cameBack,
+                keys.lacking(),
+                keys.all()));
+    }
+}

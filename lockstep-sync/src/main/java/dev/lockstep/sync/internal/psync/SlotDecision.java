@@ -1,0 +1,79 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.server.SlotView;
+import dev.lockstep.sync.internal.source.SourceNodes;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides when a shard's commands may be applied to a slot that its stream does not cover yet: pure functions of what the source's
+ * primaries report. {@link Custody} explains why the rules hold.
+ */
+enum SlotDecision {
+    /** The slot is on its way to the shard. Apply the commands once the former holder's copy has reached its primary's offset. */
+    APPLY_AFTER_FORMER_HOLDER,
+    /** As above, and the move is complete: from then on the shard's stream covers the slot. */
+    TAKE_OVER,
+    /** They only remove what is left of a slot that has moved away. */
+    SKIP,
+    /** Nothing says in which order the streams have changed the slot, so only a new full copy helps. */
+    ORDER_UNKNOWN;
+
+    /**
+     * The slots as several primaries reported them at about the same time.
+     *
+     * @param mine the view of the shard's own primary
+     * @param holders for each slot that the shard owns, imports or was asked about, the number of the other shard that held it
+     * @param theirs the views of those shards' primaries
+     */
+    record Views(SlotView mine, Map<Integer, Integer> holders, Map<Integer, SourceNodes.Seen> theirs) {
+
+        /** The offset of each of those primaries, which its shard's copy must reach first. */
+        Map<Integer, Long> offsets() {
+            Map<Integer, Long> offsets = new HashMap<>();
+            theirs.forEach((other, seen) -> offsets.put(other, seen.position().offset()));
+            return offsets;
+        }
+    }
+
+    /** For commands on a slot that another shard's stream covers, or none. */
+    static SlotDecision of(Views views, int slot) {
+        SlotView mine = views.mine();
+        Integer holder = views.holders().get(slot);
+        if (holder == null || !mine.takes(slot)) {
+            return ORDER_UNKNOWN;
+        }
+        boolean owned = mine.owned().get(slot);
+        if (holder == Custody.NOBODY) {
+            return owned ? TAKE_OVER : APPLY_AFTER_FORMER_HOLDER;
+        }
+        SourceNodes.Seen former = views.theirs().get(holder);
+        if (former == null || !former.slots().gives(slot, mine.id())) {
+            return ORDER_UNKNOWN;
+        }
+        return owned && former.slots().hasGiven(slot, mine.id()) ? TAKE_OVER : APPLY_AFTER_FORMER_HOLDER;
+    }
+
+    /**
+     * For a unit that only deletes keys, all in slots that the shard has given away.
+     *
+     * @param offset the end of the unit
+     * @param givenAt how far the shard's copy had come when it last gave slots away. An earlier unit comes again only if the target has
+     *     lost it, and by now it could delete the new owner's keys.
+     * @return null if a slot is coming back, so that {@link #of} decides
+     */
+    static @Nullable SlotDecision ofRemoval(SlotView mine, Set<Integer> slots, long offset, long givenAt) {
+        if (slots.stream().anyMatch(mine::takes)) {
+            return null;
+        }
+        return offset <= givenAt ? ORDER_UNKNOWN : SKIP;
+    }
+
+    /** A flush concerns the slots that the server had at that time. They are known only if its stream covers just those that it has now. */
+    static boolean mayFlush(SlotView mine, BitSet covered) {
+        return mine.isAtRest() && mine.owned().equals(covered);
+    }
+}

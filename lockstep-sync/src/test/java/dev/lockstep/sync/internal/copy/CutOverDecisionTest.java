@@ -1,0 +1,118 @@
+package dev.lockstep.sync.internal.copy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.sync.internal.copy.CutOverDecision.Calm;
+import dev.lockstep.sync.internal.copy.CutOverDecision.Step;
+import dev.lockstep.sync.internal.copy.SourcePause.PausedAt;
+import dev.lockstep.topology.NodeAddress;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class CutOverDecisionTest {
+
+    private static final List<PausedAt> PAUSED =
+            List.of(new PausedAt("one", new NodeAddress("127.0.0.1", 7001), "history", 100));
+
+    /** The next step, or the message with which the cut-over is called off. */
+    private static String outcome(Supplier<Step> decision) {
+        try {
+            return decision.get().name();
+        } catch (SyncException calledOff) {
+            return String.valueOf(calledOff.getMessage());
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        // attempt, may be equal, lost track, outcome
+        "1, true,  ,        PAUSE",
+        "3, true,  ,        PAUSE",
+        "1, false, ,        REPORT_UNEQUAL",
+        "3, false, a flush, REPORT_UNEQUAL",
+        "2, true,  a flush, COMPARE_EARLY",
+        "3, true,  a flush, The comparison began 3 times",
+    })
+    void afterAnEarlyComparison(int attempt, boolean mayBeEqual, @Nullable String lostTrack, String outcome) {
+        assertThat(outcome(() -> CutOverDecision.afterEarlyComparison(attempt, mayBeEqual, lostTrack)))
+                .startsWith(outcome);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        // the shard and history that an early comparison began with, outcome
+        ",    ,        APPLY_THE_REST",
+        "one, history, APPLY_THE_REST",
+        "one, another, A primary of the source was replaced",
+        "two, history, A primary of the source was replaced",
+    })
+    void afterThePause(@Nullable String shard, String history, String outcome) {
+        Calm since = shard == null ? null : new Calm(0, Map.of(shard, history));
+        assertThat(outcome(() -> CutOverDecision.afterPause(since, PAUSED))).startsWith(outcome);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "one, LIVE,     100, ",
+        "one, LIVE,     114, ",
+        "one, LIVE,     99,  The target still lacked 1 bytes of shard one",
+        "one, CATCH_UP, 100, The copy of shard one was not live",
+        "two, LIVE,     100, The copy of shard one was not live",
+    })
+    void theTargetLacksNothingOnlyIfEachShardIsLiveAtItsOffset(
+            String shard, SyncProgress.Phase phase, long applied, @Nullable String lacking) {
+        SyncProgress.Lane progress = new SyncProgress.Lane(shard, phase, 0, 0, 0, applied, applied, 0, 0, "");
+        assertThat(CutOverDecision.lacking(PAUSED, List.of(progress))).isEqualTo(lacking);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        // step, lacking, pauses, seconds waited, outcome
+        "APPLY_THE_REST,  ,     true,  0,   COMPARE",
+        "APPLY_THE_REST,  ,     true,  31,  COMPARE",
+        "APPLY_THE_PINGS, ,     true,  0,   END_COPY",
+        "APPLY_THE_REST,  Some, true,  30,  APPLY_THE_REST",
+        "APPLY_THE_PINGS, Some, true,  1,   APPLY_THE_PINGS",
+        "APPLY_THE_REST,  Some, true,  31,  Some 30 s after writes were paused",
+        "APPLY_THE_REST,  Some, false, 999, APPLY_THE_REST",
+    })
+    void whileTheRestIsApplied(Step step, @Nullable String lacking, boolean pauses, long seconds, String outcome) {
+        assertThat(outcome(() -> CutOverDecision.whileApplying(step, lacking, pauses, Duration.ofSeconds(seconds))))
+                .startsWith(outcome);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        // equal, written to, hindered, outcome
+        "true,  ,    false, APPLY_THE_PINGS",
+        "false, ,    false, REPORT_UNEQUAL",
+        "true,  a:1, false, A client has written to a:1",
+        "false, a:1, true,  A client has written to a:1",
+        "true,  ,    true,  The target was lost for a moment",
+        "false, ,    true,  The target was lost for a moment",
+    })
+    void afterTheComparison(boolean equal, @Nullable String writtenTo, boolean hindered, String outcome) {
+        assertThat(outcome(() -> CutOverDecision.afterComparison(equal, writtenTo, hindered)))
+                .startsWith(outcome);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        // lacking, written to, hindered, outcome
+        ",     ,    false, HAND_OVER",
+        "Some, ,    false, The copy ended before the cut-over was done",
+        ",     a:1, false, A client has written to a:1",
+        ",     ,    true,  The target was lost for a moment",
+    })
+    void afterTheEndOfTheCopy(@Nullable String lacking, @Nullable String writtenTo, boolean hindered, String outcome) {
+        assertThat(outcome(() -> CutOverDecision.afterEndOfCopy(lacking, writtenTo, hindered)))
+                .startsWith(outcome);
+    }
+}

@@ -1,0 +1,56 @@
+package dev.lockstep.sync.internal.psync;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.sync.internal.psync.LiveDecision.Stage;
+import dev.lockstep.sync.internal.psync.LiveDecision.Step;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class LiveDecisionTest {
+
+    @ParameterizedTest(name = "{0}")
+    @CsvSource({
+        // case, stage, arrives, lag, prompt, slots settled, reached the source, step
+        "it has caught up,                 DELAYING,  true,  0,    true,  true,  true,  RESTORE_TIMES",
+        "more may be in transit,           DELAYING,  true,  0,    true,  true,  false, ASK_SOURCE",
+        "a backlog waits,                  DELAYING,  true,  500,  false, true,  true,  STAY",
+        "slots are on their way,           DELAYING,  true,  0,    true,  false, true,  STAY",
+        "all is applied but nothing comes, DELAYING,  false, 0,    true,  true,  true,  STAY",
+        "it cannot fall further behind,    DELAYING,  true,  9000, false, true,  false, STAY",
+        "restoring goes on,                RESTORING, true,  1000, false, false, true,  STAY",
+        "restoring is too slow,            RESTORING, true,  1001, false, true,  true,  FALL_BEHIND",
+        "the source is lost in a repair,   REPAIRING, false, 0,    true,  true,  true,  FALL_BEHIND",
+        "a second of lag is still live,    LIVE,      true,  1000, false, true,  true,  STAY",
+        "moving slots leave it live,       LIVE,      true,  0,    true,  false, true,  STAY",
+        "more lag is not live,             LIVE,      true,  1001, false, true,  true,  FALL_BEHIND",
+        "no stream is not live,            LIVE,      false, 0,    true,  true,  true,  FALL_BEHIND",
+    })
+    void theNextStep(
+            String name,
+            Stage stage,
+            boolean arrives,
+            long lag,
+            boolean prompt,
+            boolean settled,
+            boolean reached,
+            Step step) {
+        assertThat(LiveDecision.next(stage, new LiveDecision.Stream(arrives, lag, prompt, settled), reached))
+                .as(name)
+                .isEqualTo(step);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        // stage, no key in doubt, the repair keeps up, live
+        "DELAYING,  true,  true,  false",
+        "RESTORING, true,  true,  false",
+        "REPAIRING, false, false, false",
+        "REPAIRING, true,  false, true",
+        "REPAIRING, false, true,  true",
+        "LIVE,      true,  false, true",
+    })
+    void aCopyIsLiveOnlyWithTrueTimesAndRepairedKeys(Stage stage, boolean noDoubt, boolean keepsUp, boolean live) {
+        assertThat(LiveDecision.goesLive(stage, noDoubt, keepsUp)).isEqualTo(live);
+    }
+}
