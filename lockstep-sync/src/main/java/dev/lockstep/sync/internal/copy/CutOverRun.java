@@ -7,7 +7,7 @@ import dev.lockstep.sync.internal.copier.Copier;
 import dev.lockstep.sync.internal.copy.CutOverDecision.Calm;
 import dev.lockstep.sync.internal.copy.CutOverDecision.Step;
 import dev.lockstep.sync.internal.copy.SourcePause.PausedAt;
-import dev.lockstep.sync.internal.keywise.KeywiseCopy;
+import dev.lockstep.sync.internal.keywise.KeywiseCopier;
 import dev.lockstep.sync.internal.keywise.WriteCounts;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.EarlyProof;
@@ -136,7 +136,7 @@ final class CutOverRun implements AutoCloseable {
         writesBefore = writeCounts();
         positions = pause.begin();
         Step next = CutOverDecision.afterPause(calm, positions);
-        if (copier instanceof KeywiseCopy keywise) {
+        if (copier instanceof KeywiseCopier keywise) {
             CompletableFuture<Void> settled = keywise.settled();
             lacking = () ->
                     settled.isDone() && !settled.isCompletedExceptionally() ? null : "Keys still waited to be copied";

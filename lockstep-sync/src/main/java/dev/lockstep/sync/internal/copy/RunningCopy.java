@@ -6,7 +6,7 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copier.Copier;
 import dev.lockstep.sync.internal.copier.CopyEvents;
-import dev.lockstep.sync.internal.keywise.KeywiseCopy;
+import dev.lockstep.sync.internal.keywise.KeywiseCopier;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
@@ -14,6 +14,7 @@ import dev.lockstep.sync.internal.outlet.LeaseKeeper;
 import dev.lockstep.sync.internal.preflight.CopyWay;
 import dev.lockstep.sync.internal.preflight.KnownDeployment;
 import dev.lockstep.sync.internal.preflight.PreflightRun;
+import dev.lockstep.sync.internal.psync.PsyncCopier;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.source.PsyncOffer;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
@@ -98,7 +99,7 @@ public final class RunningCopy implements AutoCloseable {
 
     private Copier startCopier(CopyWay way, CopyRecord stored, CopyEvents events) {
         if (way.isKeywise()) {
-            KeywiseCopy keywise = new KeywiseCopy(
+            KeywiseCopier keywise = new KeywiseCopier(
                     source,
                     context,
                     events,
@@ -107,7 +108,7 @@ public final class RunningCopy implements AutoCloseable {
             return keywise;
         }
         Optional.ofNullable(way.obstacle(context.own())).ifPresent(obstacle -> LOG.warn("{}", obstacle));
-        ShardCopies psync = new ShardCopies(source, context, events);
+        PsyncCopier psync = new PsyncCopier(source, context, events);
         opened(psync, Copier::close).start(stored.lanes());
         return psync;
     }

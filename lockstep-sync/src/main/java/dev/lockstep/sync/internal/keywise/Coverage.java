@@ -45,7 +45,7 @@ final class Coverage implements AutoCloseable {
     Coverage(
             SourcePrimaries source,
             ChangeDetection news,
-            KeywiseCopy.Setup setup,
+            KeywiseCopier.Setup setup,
             Marks marks,
             QuietKeys quiet,
             RoundPlan plan,

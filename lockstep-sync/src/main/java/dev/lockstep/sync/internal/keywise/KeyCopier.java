@@ -31,7 +31,7 @@ final class KeyCopier {
     private final ValueReader reader;
     private final ValueWriter writer;
     private final CopyContext context;
-    private final KeywiseCopy.Setup setup;
+    private final KeywiseCopier.Setup setup;
     private final Marks marks;
     private final Digests digests;
     private final QuietKeys quiet;
@@ -41,7 +41,7 @@ final class KeyCopier {
     KeyCopier(
             ValueReader reader,
             ValueWriter writer,
-            KeywiseCopy.Setup setup,
+            KeywiseCopier.Setup setup,
             Marks marks,
             QuietKeys quiet,
             ReadPace pace,

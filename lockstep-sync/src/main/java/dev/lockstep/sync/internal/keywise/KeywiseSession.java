@@ -40,7 +40,7 @@ final class KeywiseSession implements AutoCloseable {
 
     private static final long AUDIT_STEP = SECOND / 10;
 
-    private final KeywiseCopy.Setup setup;
+    private final KeywiseCopier.Setup setup;
     private final CopyContext context;
     private final SourcePrimaries source;
     private final TargetNodes target;
@@ -72,7 +72,7 @@ final class KeywiseSession implements AutoCloseable {
     private boolean live;
 
     KeywiseSession(
-            KeywiseCopy.Setup setup,
+            KeywiseCopier.Setup setup,
             SourcePrimaries source,
             TargetNodes target,
             ChangeDetection news,

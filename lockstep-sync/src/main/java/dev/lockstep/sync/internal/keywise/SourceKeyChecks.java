@@ -28,7 +28,7 @@ final class SourceKeyChecks {
     private final ValueReader reader;
     private final TargetNodes target;
     private final TargetStore store;
-    private final KeywiseCopy.Setup setup;
+    private final KeywiseCopier.Setup setup;
     private final CopyContext context;
     private final LossGuard guard;
 
@@ -37,7 +37,7 @@ final class SourceKeyChecks {
             ValueReader reader,
             TargetNodes target,
             TargetStore store,
-            KeywiseCopy.Setup setup) {
+            KeywiseCopier.Setup setup) {
         this.source = source;
         this.reader = reader;
         this.target = target;

@@ -1,10 +1,8 @@
-package dev.lockstep.sync.internal.copy;
+package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
-import dev.lockstep.sync.internal.psync.RunningImports;
-import dev.lockstep.sync.internal.psync.ShardCopy;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
@@ -22,19 +20,19 @@ import org.slf4j.LoggerFactory;
  * Supervises the copies of a Redis Cluster's shards: starts one for each new shard, and restarts all when the order between their
  * streams is lost. Runs on a thread of its own.
  */
-public final class SourceWatch {
+public final class ShardSupervisor {
 
-    private static final Logger LOG = LoggerFactory.getLogger(SourceWatch.class);
+    private static final Logger LOG = LoggerFactory.getLogger(ShardSupervisor.class);
     private static final long LOOK_MILLIS = 300;
     private static final long REST_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-    private final ShardCopies copies;
+    private final PsyncCopier copies;
     private final ServerAccess source;
     private final CopyContext context;
     private final Thread thread;
     private volatile @Nullable RuntimeException failure;
 
-    SourceWatch(ShardCopies copies, ServerAccess source, CopyContext context) {
+    ShardSupervisor(PsyncCopier copies, ServerAccess source, CopyContext context) {
         this.source = source;
         this.copies = copies;
         this.context = context;

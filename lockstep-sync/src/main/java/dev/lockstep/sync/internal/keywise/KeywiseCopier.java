@@ -26,7 +26,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** The copy key by key of a whole source, on one thread. */
-public final class KeywiseCopy extends CopyThread implements Copier {
+public final class KeywiseCopier extends CopyThread implements Copier {
 
     /* One thread reads and writes for all shards. So the values of a key arrive in the source's order, wherever its slot moves. Each session
      * begins with a round. */
@@ -67,7 +67,7 @@ public final class KeywiseCopy extends CopyThread implements Copier {
     private final List<Question> questions = new ArrayList<>();
 
     /** @param announce receives how the copy learns of changes: at first, and whenever that changes */
-    public KeywiseCopy(
+    public KeywiseCopier(
             ServerAccess source, CopyContext context, CopyEvents events, Consumer<ChangeDetection> announce) {
         super("lockstep-copy-keywise", "The source");
         long heapBytes = Runtime.getRuntime().maxMemory();

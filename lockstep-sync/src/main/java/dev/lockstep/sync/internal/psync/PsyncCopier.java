@@ -1,4 +1,4 @@
-package dev.lockstep.sync.internal.copy;
+package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncProgress;
@@ -8,10 +8,6 @@ import dev.lockstep.sync.internal.copier.CopyThread;
 import dev.lockstep.sync.internal.copier.ShardProgress;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.psync.Custody;
-import dev.lockstep.sync.internal.psync.ShardArrival;
-import dev.lockstep.sync.internal.psync.ShardCopy;
-import dev.lockstep.sync.internal.psync.ShardNumbers;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.source.PsyncSources;
 import dev.lockstep.sync.internal.spool.Spool;
@@ -31,7 +27,7 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** The copy by PSYNC of all shards of a source. Each shard has a thread and a spool of its own. Thread-safe. */
-public final class ShardCopies implements Copier {
+public final class PsyncCopier implements Copier {
 
     private final ServerAccess source;
     private final CopyContext context;
@@ -39,18 +35,18 @@ public final class ShardCopies implements Copier {
     private final PsyncSources psync;
     private final Path spools;
     private final List<ShardCopy> all = new CopyOnWriteArrayList<>();
-    private final SourceWatch supervisor;
+    private final ShardSupervisor supervisor;
     private volatile Custody custody = new Custody();
     private volatile long formerSetbacks;
 
-    public ShardCopies(ServerAccess source, CopyContext context, CopyEvents events) {
+    public PsyncCopier(ServerAccess source, CopyContext context, CopyEvents events) {
         this.source = source;
         this.context = context;
         this.events = events;
         this.psync = new PsyncSources(source, context.options().psyncCommand, context.wallClock());
         this.spools = context.options()
                 .spoolFolder(source.deployment(), context.target().deployment());
-        this.supervisor = new SourceWatch(this, source, context);
+        this.supervisor = new ShardSupervisor(this, source, context);
     }
 
     /** Starts the copies of all shards from the target's records. */
