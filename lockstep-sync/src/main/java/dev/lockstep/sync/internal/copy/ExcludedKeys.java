@@ -14,7 +14,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Lets go of the keys that a copy has brought and now excludes. Confined to one thread. */
-public final class ExcludedKeys implements KeyWalk.Step {
+final class ExcludedKeys implements KeyWalk.Step {
     /* They stay in the target: a mistyped pattern must not delete a standby's data. But nothing would ever take the grace off their
      * expiry times, so that happens here. */
 
@@ -27,7 +27,7 @@ public final class ExcludedKeys implements KeyWalk.Step {
     }
 
     /** Gives them their true expiry times, and warns if there are any. */
-    public static void release(TargetNodes primaries, Selection before, CopyContext context)
+    static void release(TargetNodes primaries, Selection before, CopyContext context)
             throws RetryLaterException, InterruptedException {
         ExcludedKeys keys = new ExcludedKeys(context.selection());
         KeyWalk.Scope scope = new KeyWalk.Scope(SlotSets.all(), before, -1);

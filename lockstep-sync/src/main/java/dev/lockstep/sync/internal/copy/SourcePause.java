@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
  * Pauses writes at all primaries of a source. A thread of its own renews the pause until it is closed or {@link #hold held}. One
  * thread owns it.
  */
-public final class SourcePause implements AutoCloseable {
+final class SourcePause implements AutoCloseable {
     /* CLIENT PAUSE WRITE blocks writing clients, so every acknowledged write is at or below the offset that is read afterwards. The
      * pause is short and is renewed continually, so it ends soon after this process does. It counts only if it has no gap: the same
      * primary, in the same history, must confirm each renewal before the previous one runs out. The successor of a replaced primary
@@ -40,7 +40,7 @@ public final class SourcePause implements AutoCloseable {
     private static final CommandWords STAND = CommandWords.of("INFO", "replication");
 
     /** The position of the named shard's primary while its writes are paused. */
-    public record PausedAt(String shard, NodeAddress node, String history, long offset) {}
+    record PausedAt(String shard, NodeAddress node, String history, long offset) {}
 
     private static final class Paused {
         final Shard shard;
@@ -70,7 +70,7 @@ public final class SourcePause implements AutoCloseable {
      * @param pauses false if the user has stopped the writes; it then only watches that the primaries stay the same
      * @param clock monotonic nanoseconds
      */
-    public SourcePause(ServerAccess source, boolean pauses, LongSupplier clock) {
+    SourcePause(ServerAccess source, boolean pauses, LongSupplier clock) {
         this.pauses = pauses;
         this.source = source;
         this.clock = clock;
@@ -78,18 +78,18 @@ public final class SourcePause implements AutoCloseable {
     }
 
     /** @throws OperatorNeededException if the sentinels would replace a paused primary */
-    public void checkSentinels() throws InterruptedException {
+    void checkSentinels() throws InterruptedException {
         if (pauses) {
             SentinelTimeoutCheck.check(source);
         }
     }
 
-    public boolean pauses() {
+    boolean pauses() {
         return pauses;
     }
 
     /** Connects to the present primaries, unless it is connected to them. */
-    public void connect() throws InterruptedException {
+    void connect() throws InterruptedException {
         if (!nodes.isEmpty() && hasSameOwners() && allAnswer()) {
             return;
         }
@@ -109,7 +109,7 @@ public final class SourcePause implements AutoCloseable {
      *
      * @throws OperatorNeededException if one of them still accepts writes; {@link #close} unpauses the others
      */
-    public List<PausedAt> begin() throws InterruptedException {
+    List<PausedAt> begin() throws InterruptedException {
         pausing = pauses;
         try {
             synchronized (this) {
@@ -232,7 +232,7 @@ public final class SourcePause implements AutoCloseable {
     }
 
     /** @throws OperatorNeededException if the source may have accepted a write since the pause began */
-    public void check() {
+    void check() {
         String why = broken;
         if (why != null) {
             throw calledOff(why);
@@ -249,7 +249,7 @@ public final class SourcePause implements AutoCloseable {
      *
      * @return their positions, which advance even in a pause, by the pings to their replicas
      */
-    public List<PausedAt> checkNow() throws InterruptedException {
+    List<PausedAt> checkNow() throws InterruptedException {
         return renewed(PAUSE_MILLIS);
     }
 
@@ -268,7 +268,7 @@ public final class SourcePause implements AutoCloseable {
      *
      * @return how long the pause will last
      */
-    public Duration hold(Duration time) throws InterruptedException {
+    Duration hold(Duration time) throws InterruptedException {
         long millis = Math.max(PAUSE_MILLIS, time.toMillis()); // a server does not shorten a pause
         stopRenewing();
         renewed(millis);
@@ -276,7 +276,7 @@ public final class SourcePause implements AutoCloseable {
         return Duration.ofMillis(pauses ? millis : 0);
     }
 
-    public Duration elapsed() {
+    Duration elapsed() {
         return Duration.ofNanos(clock.getAsLong() - begun);
     }
 

@@ -22,7 +22,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Prepares a target for a copy, and protects the data that it already has. Confined to one thread. */
-public final class TargetPreparation {
+final class TargetPreparation {
     /* A copy is new if the target has no record of one, which holds only until the selection is recorded. So a
      * process that was killed while it flushed the target flushes it again, when there is nothing to lose, and a copy
      * that resumes keeps its data. The flush reaches the replicas before the record is written. Otherwise a failover
@@ -35,7 +35,7 @@ public final class TargetPreparation {
     private final CopyEvents events;
     private final KnownDeployment source;
 
-    public TargetPreparation(CopyContext context, CopyEvents events, KnownDeployment source) {
+    TargetPreparation(CopyContext context, CopyEvents events, KnownDeployment source) {
         this.context = context;
         this.options = context.options();
         this.events = events;
@@ -47,7 +47,7 @@ public final class TargetPreparation {
      * @return the record from which the copy resumes
      * @throws SyncException if the copy must not begin
      */
-    public CopyRecord prepare(CopyRecord remembered) throws InterruptedException {
+    CopyRecord prepare(CopyRecord remembered) throws InterruptedException {
         boolean isAnother = remembered.isBegun() && !source.isSourceOf(remembered);
         if (remembered.isBegun() && remembered.source() == null && !remembered.continues(source.histories())) {
             LOG.info("The target does not say where its copy comes from; this source is taken for the same one");
@@ -114,7 +114,7 @@ public final class TargetPreparation {
     }
 
     /** Deletes the records of a new copy that does not begin. A copy that had begun earlier keeps them, to resume later. */
-    public void undo(CopyRecord before) throws InterruptedException {
+    void undo(CopyRecord before) throws InterruptedException {
         if (!before.isBegun()) {
             try (TargetNodes primaries = context.connect()) {
                 new TargetStore(primaries).forgetCopy();

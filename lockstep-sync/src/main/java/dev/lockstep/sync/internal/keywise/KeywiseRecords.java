@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Objects;
 
 /** Writes what the target remembers of a copy key by key, in the form that all releases read. Confined to one thread. */
-public final class KeywiseRecords {
+final class KeywiseRecords {
 
     /* Each source shard gets a record that says DIVERGED. So a later copy by PSYNC begins with a full copy, also in an older
      * release. The record names the shard's history, by which a restarted copy knows its source and a circle is found.

@@ -16,7 +16,7 @@ import java.util.function.IntPredicate;
  *
  * <p>A target that is not sharded has one queue, that of slot 0.
  */
-public final class ApplyQueue {
+final class ApplyQueue {
     /* Each slot of the target has a checkpoint, written in the same transaction as the data: the end of the last unit that the slot
      * holds. Slots commit independently, so after a crash their checkpoints differ. The stream is then read again from the
      * frontier, the highest offset that all slots have passed. A slot skips the units up to its checkpoint. So no unit is lost or
@@ -70,13 +70,13 @@ public final class ApplyQueue {
      * @param frontier the offset up to which all slots hold everything
      * @param mostCommands how many commands of several units one transaction takes; a unit is never divided
      */
-    public ApplyQueue(long frontier, int mostCommands) {
+    ApplyQueue(long frontier, int mostCommands) {
         this.frontier = frontier;
         this.mostCommands = mostCommands;
     }
 
     /** Sets a slot's checkpoint as read from the target. Call it before the first unit. */
-    public void holds(int slot, long offset) {
+    void holds(int slot, long offset) {
         queues.put(slot, new SlotQueue(slot, offset));
         found.add(offset);
     }

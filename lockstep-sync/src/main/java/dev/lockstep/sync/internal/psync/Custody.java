@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * Tracks which lane's stream covers each slot of a Redis Cluster source, and how far each lane has been applied. A lane is the copy
  * of one source shard, known by its number. Thread-safe.
  */
-public final class Custody {
+final class Custody {
     /* When a slot moves from shard A to shard B, the commands for its keys are first in A's stream, then in B's. B's commands must
      * not be applied before A's, or an old removal would delete a new value. Neither stream says how the two are ordered. But each
      * command of B on an importing slot follows an action of A: A has migrated the key, or has redirected the client. So A's
@@ -61,12 +61,12 @@ public final class Custody {
     private volatile @Nullable String lost;
 
     /** Adds a lane with its slots. */
-    public synchronized void enter(int lane, String shard, BitSet slots) {
+    synchronized void enter(int lane, String shard, BitSet slots) {
         lanes.put(lane, new Lane(shard, (BitSet) slots.clone()));
         assign();
     }
 
-    public synchronized void leave(int lane) {
+    synchronized void leave(int lane) {
         lanes.remove(lane);
         assign();
         notifyAll();
@@ -80,11 +80,11 @@ public final class Custody {
     }
 
     /** The lane that has a slot, or {@link #NOBODY}. */
-    public int holder(int slot) {
+    int holder(int slot) {
         return holders[slot];
     }
 
-    public synchronized BitSet slots(int lane) {
+    synchronized BitSet slots(int lane) {
         return (BitSet) known(lane).slots.clone();
     }
 
@@ -141,7 +141,7 @@ public final class Custody {
      *
      * @param graceful whether the lane writes expiry times with grace
      */
-    public synchronized void applied(int lane, long offset, boolean graceful) {
+    synchronized void applied(int lane, long offset, boolean graceful) {
         Lane its = lanes.get(lane);
         if (its != null && (its.applied != offset || its.graceful != graceful)) {
             its.applied = offset;
@@ -210,12 +210,13 @@ public final class Custody {
     }
 
     /** Records that the order between the streams is no longer known. */
-    public void lost(String why) {
+    void lost(String why) {
         lost = why;
     }
 
     /** Why the order is not known any more; null if it is. */
-    public @Nullable String lost() {
+    @Nullable
+    String lost() {
         return lost;
     }
 }

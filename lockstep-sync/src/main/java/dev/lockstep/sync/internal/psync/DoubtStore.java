@@ -23,7 +23,7 @@ import java.util.function.LongSupplier;
  *
  * <p>Each member of the set {@link OwnKeys#doubts} is the number of the source shard, the database and the key.
  */
-public final class DoubtStore {
+final class DoubtStore {
 
     private static final int TOGETHER = 1_000;
 
@@ -33,7 +33,7 @@ public final class DoubtStore {
     private final LongSupplier clock;
     private final byte[] lane;
 
-    public DoubtStore(TargetStore store, ReplicaWait replicated, LongSupplier clock, int lane) {
+    DoubtStore(TargetStore store, ReplicaWait replicated, LongSupplier clock, int lane) {
         this.records = store.records();
         this.own = store.own();
         this.replicated = replicated;
@@ -41,7 +41,7 @@ public final class DoubtStore {
         this.lane = ascii(lane + " ");
     }
 
-    public List<DatabaseKey> read() throws RetryLaterException, InterruptedException {
+    List<DatabaseKey> read() throws RetryLaterException, InterruptedException {
         List<DatabaseKey> keys = new ArrayList<>();
         for (Reply each : records.ask("SMEMBERS", own.doubts()).elements()) {
             byte[] text = each.bytes();
@@ -53,7 +53,7 @@ public final class DoubtStore {
     }
 
     /** As {@link #read()}, but removes the keys that have been excluded since. */
-    public List<DatabaseKey> read(Selection selection) throws RetryLaterException, InterruptedException {
+    List<DatabaseKey> read(Selection selection) throws RetryLaterException, InterruptedException {
         List<DatabaseKey> keys = read();
         forget(keys.stream().filter(key -> !selection.copies(key)).toList());
         return keys.stream().filter(selection::copies).toList();
@@ -97,7 +97,7 @@ public final class DoubtStore {
     }
 
     /** Removes repaired keys from the set, once the replicas have their new values. */
-    public void forget(List<DatabaseKey> repaired) throws RetryLaterException, InterruptedException {
+    void forget(List<DatabaseKey> repaired) throws RetryLaterException, InterruptedException {
         if (!repaired.isEmpty()) {
             replicated.await(clock);
             change("SREM", repaired);

@@ -4,7 +4,7 @@ import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import java.util.concurrent.TimeUnit;
 
 /** The offset up to which the target holds everything even after a failover. Confined to one thread. */
-public final class DurableFrontier {
+final class DurableFrontier {
     /* A failover of the target loses data and checkpoints together, slot by slot. But a slot that lost writes looks
      * like a slot that had none. So the offset in the shard's record, from which the stream is read again, must be on
      * the replicas too. Once a second WAIT is sent on the connections that wrote. The recorded offset and the spool
@@ -17,7 +17,7 @@ public final class DurableFrontier {
     private long askedAt;
     private long offset;
 
-    public DurableFrontier(ReplicaWait replicated, long offset, long now) {
+    DurableFrontier(ReplicaWait replicated, long offset, long now) {
         this.replicated = replicated;
         this.offset = offset;
         this.askedAt = now;
@@ -29,7 +29,7 @@ public final class DurableFrontier {
      * @param frontier up to where everything has been committed
      * @return whether the durable offset has moved
      */
-    public boolean turn(long frontier, long now) {
+    boolean turn(long frontier, long now) {
         if (replicated.isAsked()) {
             boolean held = replicated.isAnswered() && replicated.take();
             offset = held ? asking : offset;
@@ -43,7 +43,7 @@ public final class DurableFrontier {
         return false;
     }
 
-    public long offset() {
+    long offset() {
         return offset;
     }
 }

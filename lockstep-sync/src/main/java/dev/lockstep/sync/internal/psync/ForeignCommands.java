@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * Asks the source about commands that sync does not know: for the default name of a renamed command, and for the keys of a command
  * of a module or a later release. Confined to one thread.
  */
-public final class ForeignCommands {
+final class ForeignCommands {
     /* If the positions of a command's keys are fixed, the source is asked once for each name, else once for each command. No server
      * says what the command does to its keys, so they are in doubt and are copied one by one. */
 
@@ -40,7 +40,7 @@ public final class ForeignCommands {
     private final Map<String, Facts> known = new HashMap<>();
 
     /** @param leftOut receives a warning for each command that is not copied */
-    public ForeignCommands(SourceReader source, Consumer<String> leftOut) {
+    ForeignCommands(SourceReader source, Consumer<String> leftOut) {
         this.source = source;
         this.leftOut = leftOut;
     }

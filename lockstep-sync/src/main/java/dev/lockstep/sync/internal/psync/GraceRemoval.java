@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Map;
 
 /** Restores the true expiry times of a known set of keys, page by page. Confined to one thread. */
-public final class GraceRemoval {
+final class GraceRemoval {
 
     private static final int PAGE = 1_000;
 
@@ -24,13 +24,13 @@ public final class GraceRemoval {
     private final TargetNodes primaries;
     private final ArrayDeque<DatabaseKey> left;
 
-    public GraceRemoval(TargetNodes primaries, Collection<DatabaseKey> keys) {
+    GraceRemoval(TargetNodes primaries, Collection<DatabaseKey> keys) {
         this.primaries = primaries;
         this.left = new ArrayDeque<>(keys);
     }
 
     /** Handles the next page; false if it was the last. */
-    public boolean page() throws RetryLaterException, InterruptedException {
+    boolean page() throws RetryLaterException, InterruptedException {
         Map<Place, List<byte[]>> keys = new HashMap<>();
         for (int i = 0; i < PAGE && !left.isEmpty(); i++) {
             DatabaseKey key = left.remove();

@@ -17,7 +17,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Copies the keys in doubt one by one, while the stream continues. Confined to one thread. */
-public final class KeyRepair {
+final class KeyRepair {
     /* A key is read at the source, together with the offset of that value. The stream is applied up to that offset and held there.
      * The value that was read is then the right one, whatever the target has, and replaces it. Keys that were computed from it
      * meanwhile are in doubt too, and come next.
@@ -47,7 +47,7 @@ public final class KeyRepair {
     private long begunAt;
 
     /** The source shard whose keys they are. */
-    public interface Shard {
+    interface Shard {
         /** Whether the shard's stream covers a slot, as far as it has been applied. */
         boolean has(int slot);
 
@@ -58,7 +58,7 @@ public final class KeyRepair {
         void repaired() throws RetryLaterException, InterruptedException;
     }
 
-    public KeyRepair(
+    KeyRepair(
             KeysInDoubt doubts,
             DoubtStore store,
             SourceReader source,
@@ -75,12 +75,12 @@ public final class KeyRepair {
         this.begunAt = context.now() - AGAIN;
     }
 
-    public boolean isDone() {
+    boolean isDone() {
         return doubts.isEmpty() && values.isEmpty();
     }
 
     /** Takes the next step that is possible now. Call it only while expiry times have no grace. */
-    public void turn(StreamCopy copy, Generation generation) throws RetryLaterException, InterruptedException {
+    void turn(StreamCopy copy, Generation generation) throws RetryLaterException, InterruptedException {
         if (values.isEmpty()) {
             if (!doubts.isEmpty() && context.now() - begunAt >= AGAIN) {
                 begin(copy);
@@ -141,7 +141,7 @@ public final class KeyRepair {
     }
 
     /** Drops the values that were read, and releases the stream. They are read again when expiry times have no grace. */
-    public void rest(StreamCopy copy) {
+    void rest(StreamCopy copy) {
         if (!values.isEmpty()) {
             drop(copy, "the copy is behind");
         }

@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  * The keys of one source shard that may differ in the target, until they are copied again. Confined to one thread,
  * except {@link #report}.
  */
-public final class KeysInDoubt {
+final class KeysInDoubt {
     /* The target is a primary that expires keys by its own clock, so it may have expired a key that the source renewed. Later
      * commands then have other effects than at the source, which their replies show sooner or later. From then on the key is in
      * doubt. The stream continues for all keys, including this one. A key that is computed from a key in doubt is in doubt too, so
@@ -67,7 +67,7 @@ public final class KeysInDoubt {
     private record Report(DatabaseKey key, @Nullable Set<ByteBuffer> fields) {}
 
     /** @param selection what is copied: nothing else is in doubt */
-    public KeysInDoubt(Selection selection) {
+    KeysInDoubt(Selection selection) {
         this.selection = selection;
     }
 
@@ -244,12 +244,12 @@ public final class KeysInDoubt {
     }
 
     /** The target holds the stream up to this offset, except for the keys that are in doubt. */
-    public void at(long offset) {
+    void at(long offset) {
         frontier = offset;
     }
 
     /** The offset up to which the target holds everything, including the keys in doubt. */
-    public long heldUpTo() {
+    long heldUpTo() {
         return keys.isEmpty()
                 ? frontier
                 : Math.min(frontier, keys.values().iterator().next());
@@ -271,7 +271,7 @@ public final class KeysInDoubt {
      *
      * @param timesWereTrue whether keys could expire in the target before this
      */
-    public void begin(List<DatabaseKey> remembered, boolean timesWereTrue) {
+    void begin(List<DatabaseKey> remembered, boolean timesWereTrue) {
         renewalsMayHaveFailed = timesWereTrue;
         Set<DatabaseKey> stored = Set.copyOf(remembered);
         unwritten.clear();
@@ -281,7 +281,7 @@ public final class KeysInDoubt {
     }
 
     /** Clears everything, for a new full copy. */
-    public void forgetAll() {
+    void forgetAll() {
         reports.clear();
         fields.clear();
         keys.clear();

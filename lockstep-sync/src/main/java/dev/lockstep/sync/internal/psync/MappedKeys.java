@@ -21,7 +21,7 @@ import java.util.Map;
 import java.util.Set;
 
 /** Translates between the source's keys and the target's, and asks the source where a mapping is ambiguous. Confined to one thread. */
-public final class MappedKeys {
+final class MappedKeys {
     /* If several databases become one, a write must not overwrite another database's key. The source can only say what it has now.
      * That is enough: if the other database's key is gone by now, the stream still has its deletion. This check then finds the first
      * key, or that is gone too. */
@@ -29,7 +29,7 @@ public final class MappedKeys {
     private final SourceReader source;
     private final Selection selection;
 
-    public MappedKeys(SourceReader source, Selection selection) {
+    MappedKeys(SourceReader source, Selection selection) {
         this.source = source;
         this.selection = selection;
     }

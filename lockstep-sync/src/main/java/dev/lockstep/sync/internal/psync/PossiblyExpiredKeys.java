@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  * Checks whether the target still has the keys that the stream uses, while a copy that has been live is behind.
  * Confined to one thread.
  */
-public final class PossiblyExpiredKeys {
+final class PossiblyExpiredKeys {
     /* While a copy is behind, expiry times are written with grace. But a key from before has its true time, and may expire in the
      * target although the source has renewed it. So the target is asked about each key when the stream first names it. An existing
      * key gets grace. A missing key may be new, and be created by this very command. Or it has expired in the target, and a command
@@ -66,8 +66,7 @@ public final class PossiblyExpiredKeys {
     private @Nullable Set<DatabaseKey> graced;
 
     /** @param onlyTheseHaveGrace whether no key has grace when it begins */
-    public PossiblyExpiredKeys(
-            TargetNodes primaries, KeysInDoubt doubts, CopyContext context, boolean onlyTheseHaveGrace) {
+    PossiblyExpiredKeys(TargetNodes primaries, KeysInDoubt doubts, CopyContext context, boolean onlyTheseHaveGrace) {
         this.primaries = primaries;
         this.doubts = doubts;
         this.selection = context.selection();
@@ -82,7 +81,7 @@ public final class PossiblyExpiredKeys {
      *
      * @param gracing whether existing keys get grace; false while the true times are being restored
      */
-    public void look(List<Unit> units, boolean gracing) throws RetryLaterException, InterruptedException {
+    void look(List<Unit> units, boolean gracing) throws RetryLaterException, InterruptedException {
         ask(units, gracing);
         for (Unit unit : units) {
             for (int i = 0; i < unit.count(); i++) {
@@ -336,7 +335,8 @@ public final class PossiblyExpiredKeys {
     }
 
     /** The keys that may have grace; null if any key may. */
-    public @Nullable Set<DatabaseKey> graced() {
+    @Nullable
+    Set<DatabaseKey> graced() {
         return graced;
     }
 }

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Set;
 
 /** Asks whether a shard imports whole slots at once, which {@code CLUSTER NODES} does not show. */
-public final class RunningImports {
+final class RunningImports {
 
     /** Valkey's question, and that of Redis. */
     private static final List<CommandWords> QUESTIONS = List.of(
@@ -19,7 +19,7 @@ public final class RunningImports {
     private RunningImports() {}
 
     /** False, too, if the primary does not know the question or refuses it. */
-    public static boolean at(SourceNodes nodes, String shard) throws RetryLaterException, InterruptedException {
+    static boolean at(SourceNodes nodes, String shard) throws RetryLaterException, InterruptedException {
         for (CommandWords question : QUESTIONS) {
             for (Reply move : nodes.of(shard).askOrError(question).elements()) {
                 if (isRunningImport(move)) {

@@ -18,7 +18,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** The data that arrives from one source shard: its spool, and the source that fills it. Serves one {@link ShardCopy}. Thread-safe. */
-public final class ShardArrival implements SourceListener, AutoCloseable {
+final class ShardArrival implements SourceListener, AutoCloseable {
 
     /** How long the first byte of a snapshot is waited for. */
     private static final Duration PATIENCE = Duration.ofSeconds(60);
@@ -39,7 +39,7 @@ public final class ShardArrival implements SourceListener, AutoCloseable {
     private volatile @Nullable String stopped;
 
     /** @param source makes the source, with this object as its listener */
-    public ShardArrival(Spool spool, Function<SourceListener, PsyncSource> source) {
+    ShardArrival(Spool spool, Function<SourceListener, PsyncSource> source) {
         this.spool = spool;
         this.source = source.apply(this);
     }
@@ -151,7 +151,7 @@ public final class ShardArrival implements SourceListener, AutoCloseable {
     }
 
     /** Whether the stream of what is being copied arrives just now, and not that of a newer snapshot. */
-    public boolean isStreaming() {
+    boolean isStreaming() {
         return source.state() instanceof SourceState.Streaming now && now.generation() == used;
     }
 
@@ -161,7 +161,7 @@ public final class ShardArrival implements SourceListener, AutoCloseable {
     }
 
     /** The history of what arrives; empty before anything is copied. */
-    public String history() {
+    String history() {
         Generation now = used;
         return now == null ? "" : now.history();
     }

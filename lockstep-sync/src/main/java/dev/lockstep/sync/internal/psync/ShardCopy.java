@@ -39,7 +39,7 @@ import org.slf4j.LoggerFactory;
  * any       → COPY       the source, or the spool, cannot continue from the target's offset; the target has diverged
  * </pre>
  */
-public final class ShardCopy extends CopyThread {
+final class ShardCopy extends CopyThread {
     private static final Logger LOG = LoggerFactory.getLogger(ShardCopy.class);
     private static final int MOST_DIVERGENCES = 3;
 
@@ -82,7 +82,7 @@ public final class ShardCopy extends CopyThread {
      * @param source this object closes it
      * @param custody null if the source has no slots
      */
-    public ShardCopy(
+    ShardCopy(
             int lane,
             String shard,
             ServerAccess access,
@@ -102,11 +102,11 @@ public final class ShardCopy extends CopyThread {
         this.reader = new SourceReader(shard, newNodes());
     }
 
-    public int number() {
+    int number() {
         return lane;
     }
 
-    public String shard() {
+    String shard() {
         return shard;
     }
 
@@ -114,7 +114,7 @@ public final class ShardCopy extends CopyThread {
         return new SourceNodes(access, ServerAccess.READER, context.patience());
     }
 
-    public SyncProgress.Lane progress() {
+    SyncProgress.Lane progress() {
         // Right after a start no stream has arrived, so only the primary's offset shows the lag.
         Position written = Shards.position(access.shard(shard));
         boolean isOfOtherHistory = written != null && !written.history().equals(source.history());
@@ -128,13 +128,13 @@ public final class ShardCopy extends CopyThread {
     }
 
     /** Reports why the stopped copy does not begin again yet. */
-    public void hindered(String why) {
+    void hindered(String why) {
         progress.phase(ShardRecord.Phase.DIVERGED);
         setback(why);
     }
 
     /** Frees the spool, once the thread has ended. */
-    public void release() {
+    void release() {
         source.close();
     }
 

@@ -24,13 +24,13 @@ import org.jspecify.annotations.Nullable;
  * @param slots the slots that each shard's stream covers
  * @param unknown why the records are useless, so that a new full copy is needed; null if they are usable
  */
-public record ShardNumbers(
+record ShardNumbers(
         Map<Integer, Shard> shards,
         Map<Integer, BitSet> slots,
         @Nullable String unknown) {
 
     /** Numbers the shards as if the target had no records. */
-    public static ShardNumbers fresh(List<Shard> shards) {
+    static ShardNumbers fresh(List<Shard> shards) {
         return fresh(shards, null);
     }
 
@@ -52,7 +52,7 @@ public record ShardNumbers(
      * Recognises each shard by the history of its stream, else by its slots. A shard without a record is new, and has no slots as
      * far as the streams have been applied. A recorded shard that is gone may have had writes that never arrived.
      */
-    public static ShardNumbers of(List<Shard> shards, List<ShardRecord> records) {
+    static ShardNumbers of(List<Shard> shards, List<ShardRecord> records) {
         if (records.isEmpty()) {
             return fresh(shards);
         }

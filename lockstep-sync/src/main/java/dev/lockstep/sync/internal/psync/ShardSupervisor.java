@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
  * Supervises the copies of a Redis Cluster's shards: starts one for each new shard, and restarts all when the order between their
  * streams is lost. Runs on a thread of its own.
  */
-public final class ShardSupervisor {
+final class ShardSupervisor {
 
     private static final Logger LOG = LoggerFactory.getLogger(ShardSupervisor.class);
     private static final long LOOK_MILLIS = 300;
@@ -137,7 +137,7 @@ public final class ShardSupervisor {
     }
 
     /** @throws RuntimeException the failure that ended the watching thread */
-    public void throwFailure() {
+    void throwFailure() {
         RuntimeException why = failure;
         if (why != null) {
             throw why;

@@ -12,7 +12,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /** Holds back a shard's units on other shards' slots until they may be applied. See {@link Custody}. Confined to one thread. */
-public final class SlotGate {
+final class SlotGate {
 
     private static final long LONG_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -25,7 +25,7 @@ public final class SlotGate {
 
     private long waited;
 
-    public SlotGate(
+    SlotGate(
             int lane,
             Custody custody,
             SourceNodes nodes,
@@ -40,12 +40,12 @@ public final class SlotGate {
         this.imports = imports;
     }
 
-    public SlotImports imports() {
+    SlotImports imports() {
         return imports;
     }
 
     /** Whether a unit touches only the lane's own slots. */
-    public boolean isOwn(Unit unit) {
+    boolean isOwn(Unit unit) {
         for (int i = 0; i < unit.count(); i++) {
             ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
             if (command != null && !isOwn(command, unit.command(i))) {
@@ -77,7 +77,7 @@ public final class SlotGate {
      * @return false if the unit must be skipped
      * @throws SlotsMovedException if its order relative to the other streams is unknown
      */
-    public boolean admits(Unit unit) throws RetryLaterException, InterruptedException {
+    boolean admits(Unit unit) throws RetryLaterException, InterruptedException {
         long begun = clock.getAsLong();
         try {
             return isAdmitted(unit);
@@ -129,7 +129,7 @@ public final class SlotGate {
     }
 
     /** Whether the last unit waited so long that the units after it are late. */
-    public boolean hasWaitedLong() {
+    boolean hasWaitedLong() {
         return waited > LONG_NANOS;
     }
 }

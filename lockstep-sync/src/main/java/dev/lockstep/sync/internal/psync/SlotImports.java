@@ -13,7 +13,7 @@ import java.util.HashMap;
 import java.util.Map;
 
 /** Follows the slots that one source shard imports at once, by rewriting the units of its stream. Confined to one thread. */
-public final class SlotImports {
+final class SlotImports {
     /* While slots move from shard A to shard B, A still serves them, and its stream has their writes. Between two markers, B
      * replicates commands that create each key, and then repeats A's writes. After a successful move on Valkey, A replicates an
      * UNLINK for each key, which looks like a client's. So the copy must apply all of A's stream first, and then take the keys from
@@ -33,10 +33,10 @@ public final class SlotImports {
      *
      * @param offset the end of the unit that says so
      */
-    public record Outcome(boolean succeeded, long offset) {}
+    record Outcome(boolean succeeded, long offset) {}
 
     /** What following an import needs from its lane. */
-    public interface Lane {
+    interface Lane {
         /** Waits until the stream has the end of a move that begins in this unit. */
         Outcome outcome(String name, Unit beginning) throws RetryLaterException, InterruptedException, IOException;
 
@@ -59,12 +59,12 @@ public final class SlotImports {
     private long heldFrom;
     private long heldTo = -1;
 
-    public SlotImports(Lane lane) {
+    SlotImports(Lane lane) {
         this.lane = lane;
     }
 
     /** Whether the caller must have applied all earlier units before it passes this one to {@link #follow}. */
-    public static boolean hasNews(Unit unit) {
+    static boolean hasNews(Unit unit) {
         for (int i = 0; i < unit.count(); i++) {
             if (SlotImportEvent.isOne(unit.command(i))) {
                 return true;
@@ -78,7 +78,7 @@ public final class SlotImports {
      *
      * @throws SlotsMovedException if the move cannot be followed
      */
-    public Unit follow(Unit unit) throws RetryLaterException, InterruptedException, IOException {
+    Unit follow(Unit unit) throws RetryLaterException, InterruptedException, IOException {
         Unit followed = unit;
         for (int i = 0; i < unit.count(); i++) {
             CommandWords words = unit.command(i);
@@ -92,7 +92,7 @@ public final class SlotImports {
     }
 
     /** The latest offset from which a later session may read the stream, if the target holds everything up to the frontier. */
-    public long resumable(long frontier) {
+    long resumable(long frontier) {
         return frontier < heldTo ? Math.min(frontier, heldFrom) : frontier;
     }
 

@@ -16,14 +16,14 @@ import java.util.function.LongSupplier;
  * Takes over the slots that move to one source shard, once all earlier commands on them are applied. See {@link Custody}. Confined
  * to one thread.
  */
-public final class SlotTakeover {
+final class SlotTakeover {
 
     private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
     private static final long LOOK_AGAIN_NANOS = TimeUnit.SECONDS.toNanos(5);
     private static final long HEAR_MILLIS = 50;
 
     /** What the takeover needs from its lane. */
-    public interface Keeping {
+    interface Keeping {
         /** Throws if the lane must stop. */
         void check() throws RetryLaterException, InterruptedException;
 
@@ -53,7 +53,7 @@ public final class SlotTakeover {
     private long clearedTo = -1;
     private long settledAt;
 
-    public SlotTakeover(int lane, Custody custody, SourceNodes nodes, LongSupplier clock, Keeping keeping) {
+    SlotTakeover(int lane, Custody custody, SourceNodes nodes, LongSupplier clock, Keeping keeping) {
         this.lane = lane;
         this.custody = custody;
         this.nodes = nodes;
@@ -90,7 +90,7 @@ public final class SlotTakeover {
      *
      * @throws SlotsMovedException if they have moved on since
      */
-    public void takeImported(BitSet slots) throws RetryLaterException, InterruptedException {
+    void takeImported(BitSet slots) throws RetryLaterException, InterruptedException {
         long since = clock.getAsLong();
         for (List<Integer> left = notOwn(slots); !left.isEmpty(); left = notOwn(slots)) {
             SlotDecision.Views views = ask(Set.copyOf(left));
@@ -115,7 +115,7 @@ public final class SlotTakeover {
     }
 
     /** Whether the shard owns or imports a slot now. */
-    public boolean takes(int slot) throws RetryLaterException, InterruptedException {
+    boolean takes(int slot) throws RetryLaterException, InterruptedException {
         return mine().takes(slot);
     }
 
@@ -211,7 +211,7 @@ public final class SlotTakeover {
      *
      * @return whether the lane has exactly its shard's slots, and none is importing
      */
-    public boolean settle() throws RetryLaterException, InterruptedException {
+    boolean settle() throws RetryLaterException, InterruptedException {
         SlotDecision.Views views = ask(Set.of());
         settledAt = clock.getAsLong();
         if (custody.await(views.offsets(), clock, LOOK_NANOS)) {
@@ -222,7 +222,7 @@ public final class SlotTakeover {
     }
 
     /** Whether it is time to {@link #settle} again. */
-    public boolean isDue(long every) {
+    boolean isDue(long every) {
         return clock.getAsLong() - settledAt >= every;
     }
 
@@ -231,7 +231,7 @@ public final class SlotTakeover {
      *
      * @return the slots as the shard reports them
      */
-    public SlotView join() throws RetryLaterException, InterruptedException {
+    SlotView join() throws RetryLaterException, InterruptedException {
         SlotView mine = mine();
         Map<Integer, SourceNodes.Seen> theirs = new HashMap<>();
         for (Map.Entry<Integer, String> other : custody.shards().entrySet()) {
@@ -256,7 +256,7 @@ public final class SlotTakeover {
      *
      * @throws RetryLaterException if it imports whole slots at once
      */
-    public void checkNoImport() throws RetryLaterException, InterruptedException {
+    void checkNoImport() throws RetryLaterException, InterruptedException {
         if (RunningImports.at(nodes, custody.shard(lane))) {
             throw new RetryLaterException("source shard " + custody.shard(lane)
                     + " imports whole slots at once; its full copy begins when that has ended");
@@ -268,7 +268,7 @@ public final class SlotTakeover {
      *
      * @throws SlotsMovedException if the shard has given some of them away
      */
-    public void checkKept(BitSet slots) throws RetryLaterException, InterruptedException {
+    void checkKept(BitSet slots) throws RetryLaterException, InterruptedException {
         BitSet gone = (BitSet) slots.clone();
         gone.andNot(mine().taken());
         if (!gone.isEmpty()) {
@@ -282,7 +282,7 @@ public final class SlotTakeover {
      * @throws RetryLaterException if slots are migrating or importing
      * @throws SlotsMovedException if it owns other slots than the lane has
      */
-    public void checkRest() throws RetryLaterException, InterruptedException {
+    void checkRest() throws RetryLaterException, InterruptedException {
         settle();
         SlotView mine = mine();
         if (!mine.isAtRest() || RunningImports.at(nodes, custody.shard(lane))) {

@@ -24,7 +24,7 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** Reads single values of a source shard, each with the offset at which it was read. Connects on first use. Confined to one thread. */
-public final class SourceReader implements AutoCloseable {
+final class SourceReader implements AutoCloseable {
     /* One transaction reads the value, its expiry time and the replication offset, so no write comes in between. It runs on the
      * primary, because a replica hides a key that has expired by its own clock before the primary deletes it. */
 
@@ -37,13 +37,13 @@ public final class SourceReader implements AutoCloseable {
      * @param history in which the offset counts
      */
     @SuppressWarnings("ArrayRecordComponent") // nobody compares values
-    public record Value(DatabaseKey key, byte @Nullable [] payload, long expireAt, String history, long offset) {}
+    record Value(DatabaseKey key, byte @Nullable [] payload, long expireAt, String history, long offset) {}
 
     private final String shard;
     private final SourceNodes nodes;
 
     /** @param nodes this object closes them */
-    public SourceReader(String shard, SourceNodes nodes) {
+    SourceReader(String shard, SourceNodes nodes) {
         this.shard = shard;
         this.nodes = nodes;
     }
@@ -54,7 +54,7 @@ public final class SourceReader implements AutoCloseable {
      * @throws RetryLaterException if it may succeed later
      * @throws DivergenceException if it cannot: a value is too large, or the source does not allow it
      */
-    public List<Value> read(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+    List<Value> read(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
         ServerConnection node = nodes.of(shard);
         boolean done = false;
         try {
@@ -98,17 +98,18 @@ public final class SourceReader implements AutoCloseable {
     }
 
     /** Those of the keys that a database has now. */
-    public List<byte[]> existing(int database, List<byte[]> keys) throws RetryLaterException, InterruptedException {
+    List<byte[]> existing(int database, List<byte[]> keys) throws RetryLaterException, InterruptedException {
         return keys.isEmpty() ? keys : KeyConflicts.existing(nodes.of(shard), database, keys);
     }
 
     /** See {@link KeyConflicts#find}. */
-    public @Nullable String conflicts(Selection selection) throws RetryLaterException, InterruptedException {
+    @Nullable
+    String conflicts(Selection selection) throws RetryLaterException, InterruptedException {
         return KeyConflicts.find(nodes.of(shard), selection);
     }
 
     /** Whether a hash has none of these fields now, or is not there at all; false if the user may not ask. */
-    public boolean lacks(DatabaseKey key, Set<ByteBuffer> fields) throws RetryLaterException, InterruptedException {
+    boolean lacks(DatabaseKey key, Set<ByteBuffer> fields) throws RetryLaterException, InterruptedException {
         ServerConnection node = nodes.of(shard);
         List<byte[]> words = new ArrayList<>(List.of(ascii("HMGET"), key.bytes()));
         for (ByteBuffer field : fields) {
@@ -163,32 +164,33 @@ public final class SourceReader implements AutoCloseable {
     }
 
     /** The primary's position, which is past every write that preceded this call. */
-    public Position position() throws RetryLaterException, InterruptedException {
+    Position position() throws RetryLaterException, InterruptedException {
         return positionIn(nodes.of(shard).ask(CommandWords.of("INFO", "replication")));
     }
 
     /** The primary's answer to a question, which may be a refusal. */
-    public Reply ask(CommandWords question) throws RetryLaterException, InterruptedException {
+    Reply ask(CommandWords question) throws RetryLaterException, InterruptedException {
         return nodes.of(shard).askOrError(question);
     }
 
-    public Deployment deployment() {
+    Deployment deployment() {
         return nodes.deployment();
     }
 
     /** The address of the shard's primary, as text for the user. */
-    public String primary() throws RetryLaterException, InterruptedException {
+    String primary() throws RetryLaterException, InterruptedException {
         return nodes.of(shard).toString();
     }
 
     /** The id of the primary's process, which is new at each start; null if the server does not report it. */
-    public @Nullable String runId() throws RetryLaterException, InterruptedException {
+    @Nullable
+    String runId() throws RetryLaterException, InterruptedException {
         String id = ask(CommandWords.of("INFO", "server")).info().field("run_id");
         return id == null || id.isEmpty() ? null : id;
     }
 
     /** How many keys the shard has now, in all databases. */
-    public long keys() throws RetryLaterException, InterruptedException {
+    long keys() throws RetryLaterException, InterruptedException {
         return nodes.of(shard).keyspace().stream().mapToLong(Keyspace::keys).sum();
     }
 

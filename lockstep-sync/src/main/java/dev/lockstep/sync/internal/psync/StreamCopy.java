@@ -26,7 +26,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Applies a stream to the target unit by unit, from an offset that all slots have passed. Confined to one thread. */
-public final class StreamCopy {
+final class StreamCopy {
     /* Units are read ahead, and wait in the queues of their slots until they are sent.
      *
      * A command across slots, such as RENAME, must find its slots as the source had them. So all earlier commands are applied to
@@ -38,7 +38,7 @@ public final class StreamCopy {
 
     /** Inspects units before they are applied. */
     @FunctionalInterface
-    public interface Ahead {
+    interface Ahead {
         /** These units, at least one, are about to be taken. */
         void read(List<Unit> units) throws RetryLaterException, InterruptedException;
     }
@@ -66,7 +66,7 @@ public final class StreamCopy {
      * @param record where in the stream to begin
      * @param gate holds back units of other lanes' slots; null if the source has no slots
      */
-    public StreamCopy(
+    StreamCopy(
             CommandStream stream,
             ShardRecord record,
             Planner planner,
@@ -95,7 +95,7 @@ public final class StreamCopy {
     }
 
     /** The end of the last unit that has been read, and is applied or waits for that. */
-    public long taken() {
+    long taken() {
         return taken;
     }
 
@@ -110,22 +110,22 @@ public final class StreamCopy {
     }
 
     /** The offset up to which the target holds everything. */
-    public long frontier() {
+    long frontier() {
         return queue.frontier();
     }
 
     /** As {@link KeysInDoubt#heldUpTo}. */
-    public long heldUpTo() {
+    long heldUpTo() {
         return doubts.heldUpTo();
     }
 
     /** The latest offset from which a later session may read the stream. */
-    public long resumable() {
+    long resumable() {
         return gate == null ? frontier() : gate.imports().resumable(frontier());
     }
 
     /** How many units have been read. */
-    public long units() {
+    long units() {
         return units;
     }
 
@@ -134,7 +134,7 @@ public final class StreamCopy {
      *
      * @param patient whether it waits a little for something to arrive
      */
-    public void turn(boolean patient) throws RetryLaterException, InterruptedException, IOException {
+    void turn(boolean patient) throws RetryLaterException, InterruptedException, IOException {
         boolean waits = !queue.isEmpty();
         if (queue.bytes() < QUEUED_BYTES && queue.units() < QUEUED_UNITS) {
             follow(ahead.read(QUEUED_BYTES - queue.bytes(), waits || !patient ? 0 : IDLE_WAIT_NANOS));
@@ -173,7 +173,7 @@ public final class StreamCopy {
     }
 
     /** Applies all that has been read. */
-    public void drain() throws RetryLaterException, InterruptedException {
+    void drain() throws RetryLaterException, InterruptedException {
         sender.drain(null);
     }
 
@@ -320,7 +320,7 @@ public final class StreamCopy {
     }
 
     /** The database that is selected at an offset. Later calls must not pass a smaller offset. */
-    public int databaseAt(long offset) {
+    int databaseAt(long offset) {
         Map.Entry<Long, Integer> before = databases.floorEntry(offset);
         databases.headMap(before.getKey()).clear();
         return before.getValue();

@@ -21,7 +21,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Sends the queued transactions to the nodes of the target, and processes the replies. Confined to one thread. */
-public final class TransactionSender {
+final class TransactionSender {
     /* Each node gets the queued commands of its slots in one batch, and the next batch when all are answered. So a slower node gets
      * larger batches. */
 
@@ -46,7 +46,7 @@ public final class TransactionSender {
     private final Set<TargetNode> busy = new HashSet<>();
 
     /** @param diverged called at once, on an event loop, if a transaction failed and its effect is unknown */
-    public TransactionSender(
+    TransactionSender(
             ApplyQueue queue,
             TargetNodes primaries,
             ShardRecord record,
