@@ -5,8 +5,8 @@ import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.MomentLog;
 import dev.lockstep.sync.internal.archive.Retention;
 import dev.lockstep.sync.internal.backup.BackupOptions;
-import dev.lockstep.sync.internal.backup.BackupRun;
 import dev.lockstep.sync.internal.backup.BackupSource;
+import dev.lockstep.sync.internal.backup.BackupSupervisor;
 import dev.lockstep.sync.internal.backup.ExactMoment;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
@@ -173,7 +173,7 @@ public final class Backup {
         Clock clock = Clock.systemUTC();
         connected(servers -> {
             try (Archive archive = servers.open(folder, clock.instant())) {
-                new BackupRun(servers, archive, options, clock).backUp(once);
+                new BackupSupervisor(servers, archive, options, clock).backUp(once);
             }
         });
     }

@@ -1,7 +1,7 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.archive.BackupFolder;
-import dev.lockstep.sync.internal.archive.Cut;
+import dev.lockstep.sync.internal.archive.RestorePoint;
 import dev.lockstep.sync.internal.file.Damage;
 import dev.lockstep.sync.internal.file.FileSearch;
 import dev.lockstep.sync.internal.file.ServerFiles;
@@ -35,7 +35,7 @@ public record FolderCheck(FileCheck files, Optional<Instant> restores) {
         try {
             BackupFolder backup = BackupFolder.isOne(path) ? BackupFolder.open(path) : null;
             Set<String> damage = new LinkedHashSet<>();
-            Cut latest = backup == null ? null : latest(backup, damage, report);
+            RestorePoint latest = backup == null ? null : latest(backup, damage, report);
             Set<Path> needed = latest == null
                     ? Set.of()
                     : latest.shards().stream()
@@ -79,17 +79,17 @@ public record FolderCheck(FileCheck files, Optional<Instant> restores) {
                             commands,
                             List.copyOf(damage),
                             report.warnings()),
-                    restores ? Optional.ofNullable(latest).map(Cut::time) : Optional.empty());
+                    restores ? Optional.ofNullable(latest).map(RestorePoint::time) : Optional.empty());
         } catch (OperatorNeededException e) {
             throw e.forUser();
         }
     }
 
     /** What a restore would choose; null if it would refuse. */
-    private static @Nullable Cut latest(BackupFolder backup, Set<String> damage, LoadReport report) {
+    private static @Nullable RestorePoint latest(BackupFolder backup, Set<String> damage, LoadReport report) {
         damage.addAll(backup.damage());
         try {
-            Cut latest = backup.latest();
+            RestorePoint latest = backup.latest();
             latest.warnings().stream()
                     .filter(text -> damage.stream().noneMatch(text::contains))
                     .forEach(report::warn);

@@ -1,8 +1,8 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.file.ServerFiles;
-import dev.lockstep.sync.internal.load.LoadChoices;
 import dev.lockstep.sync.internal.load.LoadFiles;
+import dev.lockstep.sync.internal.load.LoadOptions;
 import dev.lockstep.sync.internal.load.LoadReport;
 import dev.lockstep.sync.internal.load.LoadRun;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
@@ -166,14 +166,14 @@ public final class Load {
         return run(false);
     }
 
-    private LoadChoices choices() {
-        LoadChoices.Present present = switch (options.existing) {
-            case FAIL -> LoadChoices.Present.NONE;
-            case REPLACE -> LoadChoices.Present.REMOVED;
-            case WIPE -> LoadChoices.Present.FLUSHED;
-            case KEEP -> LoadChoices.Present.KEPT;
+    private LoadOptions choices() {
+        LoadOptions.Present present = switch (options.existing) {
+            case FAIL -> LoadOptions.Present.NONE;
+            case REPLACE -> LoadOptions.Present.REMOVED;
+            case WIPE -> LoadOptions.Present.FLUSHED;
+            case KEEP -> LoadOptions.Present.KEPT;
         };
-        return new LoadChoices(present, way.then, way.allowsEviction, way.areOneSource);
+        return new LoadOptions(present, way.then, way.allowsEviction, way.areOneSource);
     }
 
     private LoadResult run(boolean loads) throws InterruptedException {

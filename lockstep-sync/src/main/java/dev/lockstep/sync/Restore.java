@@ -1,9 +1,9 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.archive.BackupFolder;
-import dev.lockstep.sync.internal.archive.Cut;
 import dev.lockstep.sync.internal.archive.MomentChoice;
 import dev.lockstep.sync.internal.archive.PlainFolder;
+import dev.lockstep.sync.internal.archive.RestorePoint;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.file.SoundData;
 import dev.lockstep.sync.internal.load.LoadFiles;
@@ -33,11 +33,11 @@ import java.util.function.Function;
  */
 public final class Restore {
 
-    private final Cut cut;
+    private final RestorePoint cut;
 
     private final BackupFolder backup;
 
-    private Restore(BackupFolder backup, Cut cut) {
+    private Restore(BackupFolder backup, RestorePoint cut) {
         this.backup = backup;
         this.cut = cut;
     }
@@ -106,7 +106,7 @@ public final class Restore {
             return choose(moments -> moments.named(name, occurrence));
         }
 
-        private Restore choose(Function<MomentChoice, Cut> choice) {
+        private Restore choose(Function<MomentChoice, RestorePoint> choice) {
             try {
                 BackupFolder backup = BackupFolder.open(folder);
                 return new Restore(backup, new MomentChoice(backup, salvages).make(choice));

@@ -46,7 +46,7 @@ public final class BackupFolder {
      *
      * @param bytes that a restore of the last one reads, unpacked
      */
-    public record Period(Moment first, Moment last, long bytes) {}
+    public record Period(RecordedMoment first, RecordedMoment last, long bytes) {}
 
     /**
      * A sound moment that has a name.
@@ -55,7 +55,7 @@ public final class BackupFolder {
      * @param isPinned whether it stays beyond the retention
      */
     public record Named(
-            String name, Moment moment, @Nullable Incident incident, boolean isPinned) {}
+            String name, RecordedMoment moment, @Nullable RecordedIncident incident, boolean isPinned) {}
 
     private final Path folder;
     private final FolderReader files;
@@ -128,7 +128,7 @@ public final class BackupFolder {
     }
 
     /** As {@link MomentChoice#latest}. */
-    public Cut latest() {
+    public RestorePoint latest() {
         return new MomentChoice(this, false).latest();
     }
 
@@ -167,7 +167,7 @@ public final class BackupFolder {
     }
 
     /** The last sound moment by the clock that meets a condition, which holds up to some moment of each file if for any. */
-    public Optional<Moment> lastBefore(BiPredicate<Moment, List<Run>> isBefore) throws IOException {
+    public Optional<RecordedMoment> lastBefore(BiPredicate<RecordedMoment, List<Run>> isBefore) throws IOException {
         List<Timeline.Stretch> all = timeline.stretches();
         for (int i = all.size() - 1; i >= 0; i--) {
             Timeline.Stretch one = all.get(i);
@@ -199,7 +199,7 @@ public final class BackupFolder {
         List<Run> before = List.of();
         for (Timeline.Stretch one : timeline.stretches()) {
             boolean goesOn = one.gap() == null && !Collections.disjoint(one.runs(), before);
-            Moment first = goesOn ? periods.remove(periods.size() - 1).first : one.first();
+            RecordedMoment first = goesOn ? periods.remove(periods.size() - 1).first : one.first();
             periods.add(new Period(first, one.last(), 0));
             before = goesOn ? before : one.runs();
         }

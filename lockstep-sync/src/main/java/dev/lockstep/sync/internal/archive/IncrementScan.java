@@ -28,13 +28,14 @@ final class IncrementScan {
      * @param end the last place that is known to be sound; null if there is none
      * @param damage why the scan ended early; null if it did not
      */
-    record Result(long bytes, @Nullable Mark end, @Nullable String damage) {}
+    record Result(
+            long bytes, @Nullable EndMark end, @Nullable String damage) {}
 
     private final RunFile file;
     private final CheckedInputStream in;
     private long at;
     private long sound;
-    private @Nullable Mark end;
+    private @Nullable EndMark end;
 
     private IncrementScan(RunFile file, InputStream in) {
         this.file = file;
@@ -67,8 +68,8 @@ final class IncrementScan {
             long from = at;
             long crc = in.getChecksum().getValue();
             String line = line();
-            if (line.startsWith(Mark.WORD)) {
-                Mark mark = Mark.parse(line, from, OptionalLong.of(crc));
+            if (line.startsWith(EndMark.WORD)) {
+                EndMark mark = EndMark.parse(line, from, OptionalLong.of(crc));
                 end = mark;
                 sound = found;
                 if (mark.offset() >= wanted) {
@@ -88,7 +89,7 @@ final class IncrementScan {
                 found = offset > wanted ? found : at;
                 if (!file.hasMarks()) {
                     sound = found;
-                    end = new Mark(offset, -1, Instant.EPOCH, at);
+                    end = new EndMark(offset, -1, Instant.EPOCH, at);
                     if (offset > wanted) {
                         return;
                     }

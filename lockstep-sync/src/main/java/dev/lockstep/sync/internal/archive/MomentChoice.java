@@ -34,7 +34,7 @@ public final class MomentChoice {
     private final boolean salvages;
 
     /** A sound moment, with the runs that it needs. */
-    private record Found(Timeline.Stretch stretch, Moment moment) {}
+    private record Found(Timeline.Stretch stretch, RecordedMoment moment) {}
 
     /** The backup lacks the moment, and a salvage may stand in for it. */
     private static final class Lacking extends Exception {
@@ -46,7 +46,7 @@ public final class MomentChoice {
     }
 
     private interface Search {
-        Cut run() throws IOException, Lacking;
+        RestorePoint run() throws IOException, Lacking;
     }
 
     /** @param salvages whether each shard is taken as far as it goes, if there is no such moment */
@@ -59,10 +59,10 @@ public final class MomentChoice {
     /**
      * Makes one of the choices below. A salvage first compares the checksums of the files that it would take, since others may be better.
      */
-    public Cut make(Function<MomentChoice, Cut> choice) {
-        Cut cut = choice.apply(this);
+    public RestorePoint make(Function<MomentChoice, RestorePoint> choice) {
+        RestorePoint cut = choice.apply(this);
         List<Path> spoiled = new ArrayList<>();
-        for (Cut.Shard shard : salvages ? cut.shards() : List.<Cut.Shard>of()) {
+        for (RestorePoint.Shard shard : salvages ? cut.shards() : List.<RestorePoint.Shard>of()) {
             shard.files().parts().stream()
                     .filter(part -> !backup.files().spoiled.contains(part.path()) && RunFile.isSpoiled(part))
                     .forEach(part -> spoiled.add(part.path()));
@@ -71,7 +71,7 @@ public final class MomentChoice {
     }
 
     /** The latest moment. It is refused if damage may hide a later one. */
-    public Cut latest() {
+    public RestorePoint latest() {
         return choose(Instant.MAX, () -> {
             Timeline.Stretch last = timeline.latest().orElseThrow(() -> lacking("has no moment yet", null, List.of()));
             Instant time = last.last().time();
@@ -150,17 +150,18 @@ public final class MomentChoice {
     }
 
     /** The latest moment is seldom the wanted one after a loss. An uploaded copy may also have the backup of an empty successor. */
-    private Optional<String> lostKeys(Moment latest) {
+    private Optional<String> lostKeys(RecordedMoment latest) {
         Optional<Timeline.Stretch> pinned = Retention.pinned(timeline);
         return Stream.concat(pinned.stream(), timeline.stretches().stream())
-                .filter(one -> latest.keys() >= 0 && one.last().keys() > 2 * latest.keys() + Incident.FEW_KEYS)
+                .filter(one -> latest.keys() >= 0 && one.last().keys() > 2 * latest.keys() + RecordedIncident.FEW_KEYS)
                 .reduce((chosen, later) -> pinned.filter(chosen::equals).orElse(later))
-                .map(one -> "The latest moment has only " + Incident.count(latest.keys()) + " keys, and the moment "
-                        + (one.file().name().isEmpty()
-                                ? one.last().time()
-                                : one.file().name()) + " has "
-                        + Incident.count(one.last().keys())
-                        + ". --list shows all, and --until chooses one");
+                .map(one ->
+                        "The latest moment has only " + RecordedIncident.count(latest.keys()) + " keys, and the moment "
+                                + (one.file().name().isEmpty()
+                                        ? one.last().time()
+                                        : one.file().name()) + " has "
+                                + RecordedIncident.count(one.last().keys())
+                                + ". --list shows all, and --until chooses one");
     }
 
     /**
@@ -169,12 +170,12 @@ public final class MomentChoice {
      *
      * @param occurrence which one is meant if the time came several times, from 1; 0 to refuse such a time
      */
-    public Cut at(Instant time, int occurrence) {
+    public RestorePoint at(Instant time, int occurrence) {
         return choose(time, () -> {
             List<Found> found = new ArrayList<>();
             List<Instant> near = new ArrayList<>();
             for (Timeline.Stretch around : around(time)) {
-                List<Moment> moments = around.moments();
+                List<RecordedMoment> moments = around.moments();
                 moments.forEach(moment -> near.add(moment.time()));
                 if (moments.isEmpty()
                         || (time.isAfter(near.get(near.size() - 1))
@@ -246,7 +247,7 @@ public final class MomentChoice {
      *
      * @param occurrence as for {@link #at}
      */
-    public Cut named(String name, int occurrence) {
+    public RestorePoint named(String name, int occurrence) {
         List<Found> found = timeline.named().stream()
                 .filter(one -> one.file().name().equals(name))
                 .map(one -> new Found(one, one.last()))
@@ -288,19 +289,19 @@ public final class MomentChoice {
                                     + (found.get(i).moment.keys() < 0
                                             ? ""
                                             : " with "
-                                                    + Incident.count(
+                                                    + RecordedIncident.count(
                                                             found.get(i).moment.keys()) + " keys"))
                             .collect(Collectors.joining(", or ")));
         }
         return found.get(Math.max(0, occurrence - 1));
     }
 
-    private Cut choose(Instant salvageUntil, Search search) {
+    private RestorePoint choose(Instant salvageUntil, Search search) {
         try {
             try {
                 return search.run();
             } catch (Lacking e) {
-                Cut salvaged = salvages ? Salvage.of(backup, salvageUntil) : null;
+                RestorePoint salvaged = salvages ? Salvage.of(backup, salvageUntil) : null;
                 if (salvaged == null) {
                     throw new OperatorNeededException(String.valueOf(e.getMessage()), e);
                 }
@@ -311,21 +312,21 @@ public final class MomentChoice {
         }
     }
 
-    private Cut cut(Found found, List<String> given) throws IOException, Lacking {
+    private RestorePoint cut(Found found, List<String> given) throws IOException, Lacking {
         MomentFile file = found.stretch.file();
         Instant time = found.moment.time();
         MomentFile.Content content = file.all();
-        Moment moment = content.moments().stream()
+        RecordedMoment moment = content.moments().stream()
                 .filter(one -> one.time().equals(time))
                 .findFirst()
                 .orElseThrow(() -> new Lacking(begin("cannot restore its moment " + time) + content.damage()
                         + ". Choose an earlier time" + orSalvage()));
         Map<Path, String> damage = new LinkedHashMap<>();
-        List<Cut.Shard> shards = new ArrayList<>();
+        List<RestorePoint.Shard> shards = new ArrayList<>();
         BitSet lacking = SlotSets.all();
         for (Run run : found.stretch.runs()) {
-            Moment.Part shard = moment.shards().get(shards.size());
-            shards.add(Cut.Shard.of(
+            RecordedMoment.Part shard = moment.shards().get(shards.size());
+            shards.add(RestorePoint.Shard.of(
                     run, run.upTo(shard.position().offset(), (path, text) -> damage.put(path, text)), shard.slots()));
             lacking.andNot(shard.slots().all());
         }
@@ -339,7 +340,7 @@ public final class MomentChoice {
                     + ". Unless the source lacked them too, " + file.path() + " is damaged");
         }
         boolean isNamed = !file.name().isEmpty();
-        return new Cut(
+        return new RestorePoint(
                 time, isNamed && file.incident() == null, isNamed ? file.name() : null, shards, warnings, List.of());
     }
 

@@ -28,9 +28,9 @@ record MomentFile(
         Serial serial,
         String name,
         @Nullable String gap,
-        @Nullable Incident incident,
-        Moment first,
-        Moment last,
+        @Nullable RecordedIncident incident,
+        RecordedMoment first,
+        RecordedMoment last,
         long size,
         @Nullable String damage) {
     /** The folder of the moments by the clock, each file named by a serial. */
@@ -47,7 +47,7 @@ record MomentFile(
     private static final int FIRST_READ = 4 << 10;
 
     /** The moments of a file up to its first damage, which is null if there is none. */
-    record Content(List<Moment> moments, @Nullable String damage) {}
+    record Content(List<RecordedMoment> moments, @Nullable String damage) {}
 
     /**
      * Reads the beginning and the end of a file.
@@ -73,7 +73,7 @@ record MomentFile(
                 throw new IllegalArgumentException("it has no moment"); // it got its name with the first one
             }
         }
-        Moment first = head.moments.get(0);
+        RecordedMoment first = head.moments.get(0);
         long from = Math.max(0, size - FIRST_READ - 100L * first.shards().size());
         String tail = bytes(path, from, size);
         long wholeSize = from + tail.lastIndexOf('\n') + 1;
@@ -87,7 +87,7 @@ record MomentFile(
             // all its lines tell where the damage begins
         }
         Content all = content(path, serial, size);
-        Moment last = all.moments.isEmpty() ? first : all.moments.get(all.moments.size() - 1);
+        RecordedMoment last = all.moments.isEmpty() ? first : all.moments.get(all.moments.size() - 1);
         return new MomentFile(path, serial, name, head.gap, head.incident, first, last, wholeSize, all.damage);
     }
 
@@ -130,11 +130,11 @@ record MomentFile(
     /** Parses the lines of a file in their order. */
     private static final class Lines {
         private final boolean areSigned;
-        private final List<Moment> moments = new ArrayList<>();
-        private final List<Moment.Part> shards = new ArrayList<>();
+        private final List<RecordedMoment> moments = new ArrayList<>();
+        private final List<RecordedMoment.Part> shards = new ArrayList<>();
         private boolean isAfterMoment;
         private @Nullable String gap;
-        private @Nullable Incident incident;
+        private @Nullable RecordedIncident incident;
 
         Lines(Serial serial) {
             this.areSigned = !serial.isOfFormat1();
@@ -144,7 +144,7 @@ record MomentFile(
             return !line.isEmpty() && Character.isDigit(line.charAt(0));
         }
 
-        Moment last() {
+        RecordedMoment last() {
             return moments.get(moments.size() - 1);
         }
 
@@ -159,28 +159,28 @@ record MomentFile(
                     isAfterMoment = false;
                 }
                 String[] words = CheckedText.words(line, 3);
-                shards.add(new Moment.Part(new Position(words[1], 0), ShardSlots.parse(words[2]), -1));
+                shards.add(new RecordedMoment.Part(new Position(words[1], 0), ShardSlots.parse(words[2]), -1));
             } else if (line.startsWith(GAP)) {
                 gap = line.substring(GAP.length());
-            } else if (line.startsWith(Incident.WORD)) {
-                incident = Incident.parse(line);
+            } else if (line.startsWith(RecordedIncident.WORD)) {
+                incident = RecordedIncident.parse(line);
             }
         }
 
-        private Moment moment(String[] words) {
+        private RecordedMoment moment(String[] words) {
             if (shards.isEmpty() || words.length != shards.size() + 1) {
                 throw new IllegalArgumentException(
                         "a line has " + (words.length - 1) + " offsets for " + shards.size() + " shards");
             }
-            List<Moment.Part> parts = new ArrayList<>();
-            for (Moment.Part like : shards) {
+            List<RecordedMoment.Part> parts = new ArrayList<>();
+            for (RecordedMoment.Part like : shards) {
                 String[] numbers = words[parts.size() + 1].split(":", 2);
-                parts.add(new Moment.Part(
+                parts.add(new RecordedMoment.Part(
                         new Position(like.position().history(), CheckedText.number(numbers[0])),
                         like.slots(),
                         numbers.length == 1 ? -1 : CheckedText.number(numbers[1], 1L << 40)));
             }
-            Moment moment = new Moment(CheckedText.time(words[0]), parts);
+            RecordedMoment moment = new RecordedMoment(CheckedText.time(words[0]), parts);
             if (!moments.isEmpty()
                     && (moment.time().isBefore(last().time())
                             || parts.size() != last().shards().size())) {

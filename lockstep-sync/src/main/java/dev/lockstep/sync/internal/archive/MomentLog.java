@@ -25,7 +25,7 @@ public final class MomentLog {
     private @Nullable Path file;
     private Serial open;
     private long bytes;
-    private @Nullable Moment last;
+    private @Nullable RecordedMoment last;
 
     public MomentLog(Archive archive) {
         this.archive = archive;
@@ -38,8 +38,8 @@ public final class MomentLog {
     }
 
     /** Does not wait for the disk, which could delay the next moment. {@link #close} does. */
-    public synchronized void add(Moment moment) throws IOException {
-        Moment before = last;
+    public synchronized void add(RecordedMoment moment) throws IOException {
+        RecordedMoment before = last;
         if (before != null && !moment.time().isAfter(before.time())) {
             miss("the clock was set back");
         } else if (before != null && moment.time().isAfter(before.time().plus(MISSED))) {
@@ -66,7 +66,7 @@ public final class MomentLog {
         last = moment;
     }
 
-    private void begin(Moment moment) throws IOException {
+    private void begin(RecordedMoment moment) throws IOException {
         close();
         open = archive.newSerial(moment.time());
         Path next =
@@ -80,7 +80,7 @@ public final class MomentLog {
         return Stream.concat(Stream.ofNullable(first), lines.stream()).toList();
     }
 
-    private static String text(List<String> before, Moment moment) {
+    private static String text(List<String> before, RecordedMoment moment) {
         return Stream.concat(before.stream(), Stream.of(moment.line()))
                 .map(line -> CheckedText.signed(line) + "\n")
                 .collect(Collectors.joining());
@@ -119,7 +119,7 @@ public final class MomentLog {
      *
      * @param incident null for an exact moment
      */
-    public static Path addNamed(Path backup, String name, Moment moment, @Nullable Incident incident)
+    public static Path addNamed(Path backup, String name, RecordedMoment moment, @Nullable RecordedIncident incident)
             throws IOException {
         Path file = PrivateFiles.folder(backup.resolve(MomentFile.EXACT))
                 .resolve(name + "@" + Serial.random(moment.time().getEpochSecond()));

@@ -26,9 +26,9 @@ public final class Run {
     /** Those of the index, but a copy of a running backup may end earlier, with one that was still open. */
     private final List<RunFile> files = new ArrayList<>();
     /** Up to where the files should hold the stream. */
-    private final Mark end;
+    private final EndMark end;
     /** Up to where they do, as far as that is known; null without the snapshot. */
-    private final @Nullable Mark intact;
+    private final @Nullable EndMark intact;
 
     private final @Nullable String damage;
 
@@ -63,12 +63,12 @@ public final class Run {
     }
 
     /** How far the marks of a damaged increment vouch for it. */
-    private Mark soundPart(RunFile file, boolean scans) throws IOException {
-        Mark last = null;
+    private EndMark soundPart(RunFile file, boolean scans) throws IOException {
+        EndMark last = null;
         if (file.hasMarks() && Files.exists(file.onDisk())) {
             last = scans
                     ? IncrementScan.upTo(file, written(file), Long.MAX_VALUE).end()
-                    : Mark.last(file.plain());
+                    : EndMark.last(file.plain());
         }
         return last != null && last.bytes() < written(file)
                 ? last
@@ -89,24 +89,24 @@ public final class Run {
     }
 
     /** A copy of a running backup may lack the open increment, or its end. */
-    private Mark endOfOpen() throws IOException {
+    private EndMark endOfOpen() throws IOException {
         RunFile open = last();
         long size = PrivateFiles.size(open.plain());
-        Mark told = index.told();
-        Mark found = null;
+        EndMark told = index.told();
+        EndMark found = null;
         if (size < 0 && Files.exists(open.onDisk())) { // it was closed and packed after the index was copied
             found = IncrementScan.upTo(open, Long.MAX_VALUE, Long.MAX_VALUE).end();
         } else if (open.hasMarks()) {
-            found = Mark.last(open.plain());
+            found = EndMark.last(open.plain());
         } else if (told != null && told.bytes() <= size) {
             found = told;
         } else if (size > 0) {
             found = IncrementScan.upTo(open, size, Long.MAX_VALUE).end();
         }
-        Mark before = files.get(open.number() - 1).closedAt();
+        EndMark before = files.get(open.number() - 1).closedAt();
         return found != null
                 ? found
-                : new Mark(before.offset(), open.hasMarks() ? before.database() : -1, before.time(), 0);
+                : new EndMark(before.offset(), open.hasMarks() ? before.database() : -1, before.time(), 0);
     }
 
     public Path folder() {
@@ -130,7 +130,7 @@ public final class Run {
         return files.get(0).start();
     }
 
-    Mark end() {
+    EndMark end() {
         return end;
     }
 
@@ -141,7 +141,7 @@ public final class Run {
 
     /** When the backup last wrote to it. */
     Instant writtenAt() {
-        Mark told = index.told();
+        EndMark told = index.told();
         return told == null ? end.time() : told.time();
     }
 
@@ -255,7 +255,7 @@ public final class Run {
     }
 
     /** The last end of a closed file that meets a condition, or else that of the snapshot. */
-    Mark lastClosed(Predicate<Mark> wanted) {
+    EndMark lastClosed(Predicate<EndMark> wanted) {
         return files.stream()
                 .filter(file ->
                         file.number() == 0 || (file.isClosed() && file.hasMarks() && wanted.test(file.closedAt())))

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param end with its size in unpacked bytes; null while it is open
  * @param sha256 of the unpacked bytes, in hexadecimal; empty while it is open
  */
-record RunFile(Path plain, int number, long start, @Nullable Mark end, String sha256) {
+record RunFile(Path plain, int number, long start, @Nullable EndMark end, String sha256) {
     static final String FOLDER = "appendonlydir";
     private static final String PREFIX = "appendonly.aof.";
 
@@ -44,7 +44,7 @@ record RunFile(Path plain, int number, long start, @Nullable Mark end, String sh
         return new RunFile(run.resolve(FOLDER).resolve(name), number, start, null, "");
     }
 
-    RunFile closed(Mark at, String sum) {
+    RunFile closed(EndMark at, String sum) {
         return new RunFile(plain, number, start, at, sum);
     }
 
@@ -57,7 +57,7 @@ record RunFile(Path plain, int number, long start, @Nullable Mark end, String sh
     }
 
     /** Of a closed file. */
-    Mark closedAt() {
+    EndMark closedAt() {
         return Objects.requireNonNull(end);
     }
 

@@ -31,7 +31,7 @@ record RunIndex(
         List<Position> lineage,
         List<RunFile> files,
         Set<String> secretNames,
-        @Nullable Mark told) {
+        @Nullable EndMark told) {
     static final String PREFIX = "index-";
 
     /** With the manifest, this file is the index of format 1. */
@@ -45,7 +45,7 @@ record RunIndex(
             throw new IllegalArgumentException("it lacks a history or the snapshot");
         }
         for (int i = 1; i < files.size(); i++) {
-            Mark before = files.get(i - 1).end();
+            EndMark before = files.get(i - 1).end();
             if (before == null || before.offset() != files.get(i).start()) {
                 throw new IllegalArgumentException("its file " + i + " does not follow the one before it");
             }
@@ -101,8 +101,8 @@ record RunIndex(
         return RunFile.named(run, words[1], number, CheckedText.number(words[2]));
     }
 
-    private static Mark mark(String offset, String database, Instant time, String bytes) {
-        return new Mark(
+    private static EndMark mark(String offset, String database, Instant time, String bytes) {
+        return new EndMark(
                 CheckedText.number(offset),
                 (int) CheckedText.number(database, Integer.MAX_VALUE),
                 time,
@@ -113,7 +113,7 @@ record RunIndex(
     private static RunIndex withManifest(Path path, Instant begun, List<Position> lineage, String[] end)
             throws IOException {
         Path run = Objects.requireNonNull(path.getParent());
-        Mark told = mark(end[1], end[2], Files.getLastModifiedTime(path).toInstant(), end[4]);
+        EndMark told = mark(end[1], end[2], Files.getLastModifiedTime(path).toInstant(), end[4]);
         List<RunFile> files = new ArrayList<>();
         try {
             Path manifest = RunFile.manifest(run);
@@ -128,7 +128,8 @@ record RunIndex(
                     long offset = CheckedText.number(pairs.getOrDefault("endoffset", ""));
                     int database = offset == told.offset() ? told.database() : 0; // only the last one is ever continued
                     file = file.closed(
-                            new Mark(offset, database, begun, CheckedText.number(pairs.getOrDefault("size", ""))), sum);
+                            new EndMark(offset, database, begun, CheckedText.number(pairs.getOrDefault("size", ""))),
+                            sum);
                 }
                 files.add(file);
             }
@@ -144,7 +145,7 @@ record RunIndex(
                     Set.of(),
                     namesLast && !last.isClosed()
                             ? told
-                            : agrees ? new Mark(told.offset(), told.database(), told.time(), 0) : null);
+                            : agrees ? new EndMark(told.offset(), told.database(), told.time(), 0) : null);
         } catch (OperatorNeededException | IllegalArgumentException e) {
             throw new IllegalArgumentException(
                     "its manifest is not that of a backup (" + e.getMessage()
@@ -224,7 +225,7 @@ record RunIndex(
         lineage.forEach(from -> lines.add("history " + from.history() + " " + from.offset()));
         secretNames.stream().sorted().forEach(name -> lines.add("renamed " + name));
         for (RunFile file : files) {
-            Mark end = file.end();
+            EndMark end = file.end();
             String start = file.name() + " " + file.start();
             lines.add(
                     end == null

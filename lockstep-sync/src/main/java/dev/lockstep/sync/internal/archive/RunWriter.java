@@ -49,7 +49,7 @@ public final class RunWriter implements AutoCloseable {
     private final CRC32C crc = new CRC32C();
     private final Set<String> secretNames;
     private boolean isIndexOld;
-    private Mark saved;
+    private EndMark saved;
     private FileChannel out;
     private long bytes;
     private long offset;
@@ -90,8 +90,8 @@ public final class RunWriter implements AutoCloseable {
      * Closes the increment that a failure has left open, as far as it is sound. That of another process gets a new name: this may be
      * an old copy of the folder, and the whole increment may have been uploaded since.
      */
-    private void adopt(RunFile former, Mark listed) throws IOException {
-        Mark end = former.hasMarks() && listed.bytes() > 0
+    private void adopt(RunFile former, EndMark listed) throws IOException {
+        EndMark end = former.hasMarks() && listed.bytes() > 0
                 ? IncrementScan.upTo(former, listed.bytes(), Long.MAX_VALUE).end()
                 : listed;
         if (end == null || end.offset() == former.start()) {
@@ -108,7 +108,7 @@ public final class RunWriter implements AutoCloseable {
                 }
                 put(to, ByteBuffer.wrap(chunk));
             }
-            Mark closing = mark(to, end.offset(), end.database(), end.time());
+            EndMark closing = mark(to, end.offset(), end.database(), end.time());
             PrivateFiles.rename(draft, own.plain());
             files.add(own.closed(closing, HexFormat.of().formatHex(sum.digest())));
         } finally {
@@ -138,7 +138,7 @@ public final class RunWriter implements AutoCloseable {
                 }
                 to.force(true);
             }
-            Mark end = new Mark(start.offset(), start.database(), now, size);
+            EndMark end = new EndMark(start.offset(), start.database(), now, size);
             new RunIndex(
                             draft.resolve(RunIndex.PREFIX + session),
                             now,
@@ -254,10 +254,10 @@ public final class RunWriter implements AutoCloseable {
         bytes += piece.remaining();
     }
 
-    private Mark mark(FileChannel to, long at, int selected, Instant now) throws IOException {
-        put(to, StandardCharsets.US_ASCII.encode(Mark.line(at, selected, now, bytes, crc.getValue())));
+    private EndMark mark(FileChannel to, long at, int selected, Instant now) throws IOException {
+        put(to, StandardCharsets.US_ASCII.encode(EndMark.line(at, selected, now, bytes, crc.getValue())));
         to.force(false);
-        return new Mark(at, selected, now, bytes);
+        return new EndMark(at, selected, now, bytes);
     }
 
     /** Puts all on the disk, and begins the next increment if this one is large, or is to be closed. */

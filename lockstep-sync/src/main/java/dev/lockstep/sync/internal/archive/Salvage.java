@@ -29,7 +29,7 @@ final class Salvage {
      * @param until no write is taken that came after this time; {@link Instant#MAX} to take all
      * @return null if no snapshot is that old
      */
-    static @Nullable Cut of(BackupFolder backup, Instant until) throws IOException {
+    static @Nullable RestorePoint of(BackupFolder backup, Instant until) throws IOException {
         Map<Integer, Piece> furthest = new TreeMap<>();
         for (Run run : backup.runs()) {
             if (run.hasSnapshotFile() && !run.index().begun().isAfter(until)) {
@@ -43,7 +43,7 @@ final class Salvage {
         pieces.sort(
                 Comparator.comparing(Piece::seenAt).thenComparing(Piece::time).reversed());
 
-        List<Cut.Shard> shards = new ArrayList<>();
+        List<RestorePoint.Shard> shards = new ArrayList<>();
         List<String> told = new ArrayList<>(backup.damage());
         BitSet lacking = SlotSets.all();
         Instant latest = Instant.EPOCH;
@@ -59,7 +59,7 @@ final class Salvage {
             boolean ranOn = piece.time.isAfter(piece.seenAt.plus(Timeline.LONGEST_STEP));
             BitSet others = ranOn ? SlotSets.all() : SlotRange.toSet(known.importing());
             others.andNot(owned);
-            shards.add(Cut.Shard.of(
+            shards.add(RestorePoint.Shard.of(
                     piece.run,
                     piece.run.upTo(piece.offset, (file, damage) -> told.add(damage)),
                     new ShardSlots(SlotRange.of(owned), SlotRange.of(others))));
@@ -70,7 +70,7 @@ final class Salvage {
             told.add("The keys of the slots " + SlotRange.text(SlotRange.of(lacking))
                     + ", of which there is no whole snapshot");
         }
-        return shards.isEmpty() ? null : new Cut(latest, false, null, shards, List.of(), told);
+        return shards.isEmpty() ? null : new RestorePoint(latest, false, null, shards, List.of(), told);
     }
 
     /** Runs overlap, so a damaged one may end before the one that it followed. */
@@ -80,7 +80,7 @@ final class Salvage {
     }
 
     private static Piece piece(Run run, List<MomentFile> files, Instant until) throws IOException {
-        Mark closed = run.lastClosed(mark -> !mark.time().isAfter(until));
+        EndMark closed = run.lastClosed(mark -> !mark.time().isAfter(until));
         long offset = Math.min(
                 Math.max(run.start(), run.intactEnd()),
                 run.writtenAt().isAfter(until) ? closed.offset() : Long.MAX_VALUE);
@@ -94,11 +94,11 @@ final class Salvage {
             if (shard < 0 || file.first().time().isAfter(until)) {
                 continue;
             }
-            Moment moment = file.all().moments().stream()
+            RecordedMoment moment = file.all().moments().stream()
                     .filter(one -> !one.time().isAfter(until))
                     .reduce((earlier, later) -> later)
                     .orElse(file.first());
-            Moment.Part part = moment.shards().get(shard);
+            RecordedMoment.Part part = moment.shards().get(shard);
             return run.holds(part.position()) && part.position().offset() > offset
                     ? new Piece(run, part.position().offset(), moment.time(), part.slots(), moment.time())
                     : new Piece(run, offset, run.writtenAt(offset), part.slots(), moment.time());

@@ -29,13 +29,13 @@ final class Timeline {
      */
     record Stretch(
             MomentFile file,
-            Moment first,
-            Moment last,
+            RecordedMoment first,
+            RecordedMoment last,
             List<Run> runs,
             @Nullable String gap) {
 
         /** Reads all its moments, with their true slots. They end before any damage in the file. */
-        List<Moment> moments() throws IOException {
+        List<RecordedMoment> moments() throws IOException {
             return file.all().moments().stream()
                     .filter(one ->
                             !one.time().isBefore(first.time()) && !one.time().isAfter(last.time()))
@@ -80,7 +80,7 @@ final class Timeline {
         List<Run> before = List.of();
         MomentFile.Content content = file.all();
         Optional.ofNullable(content.damage()).ifPresent(damage::add);
-        for (Moment moment : content.moments()) {
+        for (RecordedMoment moment : content.moments()) {
             needed = runsOf(moment);
             if (needed.isEmpty()) {
                 missing = missing == null ? NO_DATA : missing;
@@ -94,7 +94,7 @@ final class Timeline {
         }
     }
 
-    private void begin(MomentFile file, Moment first, Moment last, List<Run> needed) {
+    private void begin(MomentFile file, RecordedMoment first, RecordedMoment last, List<Run> needed) {
         String gap = null;
         if (!stretches.isEmpty()) {
             Instant before = stretches.get(stretches.size() - 1).last.time();
@@ -106,7 +106,7 @@ final class Timeline {
     }
 
     /** For each position the run with the latest snapshot that holds it; none if one position is in no run. */
-    private List<Run> runsOf(Moment moment) {
+    private List<Run> runsOf(RecordedMoment moment) {
         List<Run> needed = new ArrayList<>();
         for (Position position : moment.positions()) {
             Run best = null;
@@ -154,7 +154,7 @@ final class Timeline {
                 .max(Comparator.comparing(one -> one.last.time()));
     }
 
-    private static boolean isJustAfter(Moment later, Moment earlier) {
+    private static boolean isJustAfter(RecordedMoment later, RecordedMoment earlier) {
         return later.time().isBefore(earlier.time().plus(LONGEST_STEP))
                 && later.histories().equals(earlier.histories())
                 && IntStream.range(0, later.shards().size())
@@ -163,7 +163,7 @@ final class Timeline {
     }
 
     /** How many unpacked bytes a sound moment needs. */
-    long bytesOf(Moment moment) {
+    long bytesOf(RecordedMoment moment) {
         List<Run> needed = runsOf(moment);
         return IntStream.range(0, needed.size())
                 .mapToLong(

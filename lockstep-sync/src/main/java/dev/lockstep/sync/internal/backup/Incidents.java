@@ -1,9 +1,9 @@
 package dev.lockstep.sync.internal.backup;
 
 import dev.lockstep.sync.internal.archive.BackupFolder;
-import dev.lockstep.sync.internal.archive.Incident;
-import dev.lockstep.sync.internal.archive.Moment;
 import dev.lockstep.sync.internal.archive.MomentLog;
+import dev.lockstep.sync.internal.archive.RecordedIncident;
+import dev.lockstep.sync.internal.archive.RecordedMoment;
 import dev.lockstep.sync.internal.archive.Run;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
@@ -51,13 +51,13 @@ public final class Incidents {
     }
 
     /** @param full the last moment that had the keys */
-    private record Loss(Moment full, Incident incident) {}
+    private record Loss(RecordedMoment full, RecordedIncident incident) {}
 
     private final List<Flush> flushes = new ArrayList<>();
     private final List<Loss> losses = new ArrayList<>();
     private final Map<String, Instant> flushedAt = new HashMap<>();
-    private @Nullable Moment last;
-    private @Nullable Moment full;
+    private @Nullable RecordedMoment last;
+    private @Nullable RecordedMoment full;
     private long most;
 
     /** Goes on from what the folder has seen since its last loss, so that one between two runs is noticed too. */
@@ -66,8 +66,8 @@ public final class Incidents {
                         backup.named().stream()
                                 .map(BackupFolder.Named::incident)
                                 .filter(Objects::nonNull)
-                                .filter(Incident::lostMost)
-                                .map(Incident::time),
+                                .filter(RecordedIncident::lostMost)
+                                .map(RecordedIncident::time),
                         backup.latestTime().map(time -> time.minus(MEMORY)).stream())
                 .max(Comparator.naturalOrder())
                 .orElse(Instant.MIN);
@@ -79,21 +79,21 @@ public final class Incidents {
     }
 
     /** Call this for each moment by the clock. */
-    public synchronized void see(Moment moment) {
+    public synchronized void see(RecordedMoment moment) {
         long keys = moment.keys();
         if (keys < 0) {
             return;
         }
-        Moment before = last;
+        RecordedMoment before = last;
         boolean isNew = before != null && !moment.histories().containsAll(before.histories());
-        if (full != null && 2 * keys < most && (most > Incident.FEW_KEYS || (isNew && keys == 0))) {
-            String what = (isNew ? "The source has come back with " : "The source has only ") + Incident.count(keys)
-                    + " of " + Incident.count(most) + " keys";
-            losses.add(new Loss(full, new Incident(moment.time(), what, true)));
+        if (full != null && 2 * keys < most && (most > RecordedIncident.FEW_KEYS || (isNew && keys == 0))) {
+            String what = (isNew ? "The source has come back with " : "The source has only ")
+                    + RecordedIncident.count(keys) + " of " + RecordedIncident.count(most) + " keys";
+            losses.add(new Loss(full, new RecordedIncident(moment.time(), what, true)));
             most = 0;
         } else if (before != null && isNew) {
             emptiedShard(before, moment)
-                    .ifPresent(what -> losses.add(new Loss(before, new Incident(moment.time(), what, false))));
+                    .ifPresent(what -> losses.add(new Loss(before, new RecordedIncident(moment.time(), what, false))));
         }
         if (full == null || Duration.between(full.time(), moment.time()).abs().compareTo(MEMORY) > 0) {
             most = 0;
@@ -105,7 +105,7 @@ public final class Incidents {
         last = moment;
     }
 
-    private static Optional<String> emptiedShard(Moment before, Moment now) {
+    private static Optional<String> emptiedShard(RecordedMoment before, RecordedMoment now) {
         return before.shards().stream()
                 .flatMap(was -> now.shards().stream()
                         .filter(is -> is.slots().equals(was.slots())
@@ -113,9 +113,10 @@ public final class Incidents {
                                         .history()
                                         .equals(was.position().history())
                                 && 2 * is.keys() < was.keys()
-                                && (is.keys() == 0 || was.keys() > Incident.FEW_KEYS))
+                                && (is.keys() == 0 || was.keys() > RecordedIncident.FEW_KEYS))
                         .map(is -> "The shard with the slots " + is.slots() + " has come back with "
-                                + Incident.count(is.keys()) + " of " + Incident.count(was.keys()) + " keys"))
+                                + RecordedIncident.count(is.keys()) + " of " + RecordedIncident.count(was.keys())
+                                + " keys"))
                 .findFirst();
     }
 
@@ -158,11 +159,12 @@ public final class Incidents {
             lost = List.copyOf(losses);
         }
         boolean lostMost = lost.stream().anyMatch(loss -> loss.incident.lostMost());
-        Moment beforeFlush = flushed.isEmpty() ? null : before(flushed, backup);
+        RecordedMoment beforeFlush = flushed.isEmpty() ? null : before(flushed, backup);
         if (beforeFlush != null) {
-            long left =
-                    backup.lastBefore((moment, runs) -> true).map(Moment::keys).orElse(-1L);
-            Incident incident = new Incident(
+            long left = backup.lastBefore((moment, runs) -> true)
+                    .map(RecordedMoment::keys)
+                    .orElse(-1L);
+            RecordedIncident incident = new RecordedIncident(
                     flushed.get(0).time,
                     flushed.stream().map(Flush::what).distinct().collect(Collectors.joining(". "))
                             + where(flushed, beforeFlush),
@@ -172,7 +174,8 @@ public final class Incidents {
             warnings.accept(flushed.get(0).what() + NO_MOMENT);
         }
         for (Loss loss : lost) {
-            Moment full = backup.lastBefore((moment, runs) -> !moment.time().isAfter(loss.full.time()))
+            RecordedMoment full = backup.lastBefore(
+                            (moment, runs) -> !moment.time().isAfter(loss.full.time()))
                     .orElse(null);
             boolean isTold =
                     beforeFlush != null && full != null && beforeFlush.keys() >= full.keys() - full.keys() / 10;
@@ -189,7 +192,7 @@ public final class Incidents {
     }
 
     /** Empty for a source of one shard. */
-    private static String where(List<Flush> flushed, Moment before) {
+    private static String where(List<Flush> flushed, RecordedMoment before) {
         List<String> slots = before.shards().stream()
                 .filter(shard -> flushed.stream()
                         .anyMatch(flush ->
@@ -205,21 +208,21 @@ public final class Incidents {
     }
 
     /** Null if the backup has no sound moment from before them. */
-    private static @Nullable Moment before(List<Flush> flushed, BackupFolder backup) throws IOException {
+    private static @Nullable RecordedMoment before(List<Flush> flushed, BackupFolder backup) throws IOException {
         Flush first = flushed.get(0);
-        Moment moment = backup.lastBefore((one, runs) -> !one.time().isAfter(first.time)
+        RecordedMoment moment = backup.lastBefore((one, runs) -> !one.time().isAfter(first.time)
                         && flushed.stream().allMatch(flush -> isBefore(one, runs, flush)))
                 .orElse(null);
         // One shard alone has a state at any position, so not even the last writes are lost.
         return moment == null || moment.shards().size() > 1
                 ? moment
-                : new Moment(
+                : new RecordedMoment(
                         first.time,
-                        List.of(new Moment.Part(
+                        List.of(new RecordedMoment.Part(
                                 first.before, moment.shards().get(0).slots(), moment.keys())));
     }
 
-    private static boolean isBefore(Moment moment, List<Run> runs, Flush flush) {
+    private static boolean isBefore(RecordedMoment moment, List<Run> runs, Flush flush) {
         return IntStream.range(0, runs.size())
                 .filter(i -> runs.get(i).shard() == flush.shard)
                 .filter(i -> runs.get(i).folder().equals(flush.run)
@@ -228,7 +231,12 @@ public final class Incidents {
     }
 
     private static void add(
-            BackupFolder backup, Path folder, String kind, Moment moment, Incident incident, Consumer<String> warnings)
+            BackupFolder backup,
+            Path folder,
+            String kind,
+            RecordedMoment moment,
+            RecordedIncident incident,
+            Consumer<String> warnings)
             throws IOException {
         String name = MomentLog.nameOf("before-" + kind, incident.time());
         if (!backup.hasName(name)) {
@@ -243,7 +251,7 @@ public final class Incidents {
                 .findFirst()
                 .orElse("");
         warnings.accept(incident.what() + ", seen at " + incident.time() + ". The moment before that has "
-                + (moment.keys() < 0 ? "the keys" : Incident.count(moment.keys()) + " keys")
+                + (moment.keys() < 0 ? "the keys" : RecordedIncident.count(moment.keys()) + " keys")
                 + ": restore it with --until " + name + unpinned);
     }
 }

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.backup;
 
-import dev.lockstep.sync.internal.archive.Moment;
+import dev.lockstep.sync.internal.archive.RecordedMoment;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.CommandStats;
 import dev.lockstep.sync.internal.server.Reply;
@@ -55,9 +55,9 @@ public final class MomentSource implements AutoCloseable {
      *
      * @throws RetryLaterException if a primary does not answer, or keys move to and fro
      */
-    public Moment nextByClock() throws RetryLaterException, InterruptedException {
+    public RecordedMoment nextByClock() throws RetryLaterException, InterruptedException {
         Thread.sleep(schedule.millisToWait(clock.millis()));
-        Moment moment = ask(0);
+        RecordedMoment moment = ask(0);
         schedule.answeredIn(took.toMillis());
         return moment;
     }
@@ -66,10 +66,10 @@ public final class MomentSource implements AutoCloseable {
      * Pauses writes for so long that all primaries answer within the pause. It lets the pause run out, because {@code CLIENT UNPAUSE}
      * would also end the pause of a switchover or a cut-over.
      */
-    public Moment exact() throws RetryLaterException, InterruptedException {
+    public RecordedMoment exact() throws RetryLaterException, InterruptedException {
         ask(0); // no writes are paused for a moment that cannot be had
         for (int millis : PAUSES_MILLIS) {
-            Moment moment = ask(millis);
+            RecordedMoment moment = ask(millis);
             if (took.toMillis() < millis - MARGIN_MILLIS) {
                 return moment;
             }
@@ -79,11 +79,11 @@ public final class MomentSource implements AutoCloseable {
     }
 
     /** By how much the clock of this machine was ahead of a primary's at the moment that was just taken; zero if that does not tell. */
-    public Duration clockAhead(Moment moment) {
+    public Duration clockAhead(RecordedMoment moment) {
         return serverTime == null ? Duration.ZERO : Duration.between(serverTime, moment.time());
     }
 
-    private Moment ask(int pauseMillis) throws RetryLaterException, InterruptedException {
+    private RecordedMoment ask(int pauseMillis) throws RetryLaterException, InterruptedException {
         List<ServerConnection> primaries = primaries();
         Instant began = clock.instant();
         for (int attempt = 0; attempt < (pauseMillis > 0 ? 1 : ATTEMPTS_IN_A_MOVE); attempt++) {
@@ -93,7 +93,8 @@ public final class MomentSource implements AutoCloseable {
             }
             Instant time = clock.instant();
             took = Duration.between(began, time);
-            Moment moment = answers == null ? null : PrimaryAnswer.moment(time.truncatedTo(ChronoUnit.MILLIS), answers);
+            RecordedMoment moment =
+                    answers == null ? null : PrimaryAnswer.moment(time.truncatedTo(ChronoUnit.MILLIS), answers);
             if (moment != null) {
                 return moment;
             }

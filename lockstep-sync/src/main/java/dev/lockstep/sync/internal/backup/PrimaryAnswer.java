@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.backup;
 
-import dev.lockstep.sync.internal.archive.Moment;
+import dev.lockstep.sync.internal.archive.RecordedMoment;
 import dev.lockstep.sync.internal.archive.ShardSlots;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.server.SlotView;
@@ -60,7 +60,7 @@ record PrimaryAnswer(Position position, long keys, String nodes, long keysIn, lo
     }
 
     /** Null if a slot, or a part of its keys, is with a node that has not answered. */
-    static @Nullable Moment moment(Instant time, List<PrimaryAnswer> answers) {
+    static @Nullable RecordedMoment moment(Instant time, List<PrimaryAnswer> answers) {
         List<SlotView> views =
                 answers.stream().map(answer -> SlotView.parse(answer.nodes)).toList();
         Map<String, BitSet> importing = new HashMap<>();
@@ -77,7 +77,7 @@ record PrimaryAnswer(Position position, long keys, String nodes, long keysIn, lo
                 }
             }
         }
-        List<Moment.Part> parts = new ArrayList<>();
+        List<RecordedMoment.Part> parts = new ArrayList<>();
         for (int i = 0; i < views.size(); i++) {
             BitSet owned = answers.get(i).nodes.isEmpty()
                     ? SlotSets.all()
@@ -85,14 +85,14 @@ record PrimaryAnswer(Position position, long keys, String nodes, long keysIn, lo
             BitSet coming = Objects.requireNonNull(importing.get(views.get(i).id()));
             coming.andNot(owned);
             if (!owned.isEmpty() || !coming.isEmpty()) {
-                parts.add(new Moment.Part(
+                parts.add(new RecordedMoment.Part(
                         answers.get(i).position,
                         new ShardSlots(SlotRange.of(owned), SlotRange.of(coming)),
                         answers.get(i).keys));
             }
         }
         parts.forEach(part -> unseen.andNot(part.slots().all()));
-        return unseen.isEmpty() && !parts.isEmpty() ? new Moment(time, parts) : null;
+        return unseen.isEmpty() && !parts.isEmpty() ? new RecordedMoment(time, parts) : null;
     }
 
     /** Whether it takes a node for a living primary. A mark may outlast the node that it names. */

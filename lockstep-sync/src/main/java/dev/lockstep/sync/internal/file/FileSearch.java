@@ -91,8 +91,8 @@ public final class FileSearch {
                 found.addAll(inFolder(inner, depth - 1));
             }
         }
-        for (Path nodes : ending(all, ClusterNodes.FILE)) {
-            ClusterNodes.lacking(nodes, found).forEach(missing);
+        for (Path nodes : ending(all, NodesJson.FILE)) {
+            NodesJson.lacking(nodes, found).forEach(missing);
         }
         return found;
     }

@@ -112,7 +112,7 @@ final class Expiries {
     }
 
     /** Removes the grace from all loaded keys and fields. */
-    void settle(TargetNodes primaries, Selection selection, Pulse pulse)
+    void settle(TargetNodes primaries, Selection selection, ProgressSink pulse)
             throws RetryLaterException, InterruptedException {
         if (!graced) {
             return;
@@ -128,7 +128,7 @@ final class Expiries {
                 pulse);
     }
 
-    private static void walk(KeyWalk walk, Pulse pulse) throws RetryLaterException, InterruptedException {
+    private static void walk(KeyWalk walk, ProgressSink pulse) throws RetryLaterException, InterruptedException {
         while (walk.page()) {
             pulse.advance(0);
         }

@@ -42,13 +42,13 @@ final class FilePass {
 
     private final Target target;
     private final Expiries expiries;
-    private final Pulse pulse;
+    private final ProgressSink pulse;
     private final CommandNames names;
     private final FileLibraries libraries = new FileLibraries();
     private final Map<String, byte[]> renamed = new HashMap<>();
     private final Map<String, byte[]> scripts = new HashMap<>();
 
-    FilePass(Target target, Expiries expiries, Pulse pulse) {
+    FilePass(Target target, Expiries expiries, ProgressSink pulse) {
         this.target = target;
         this.expiries = expiries;
         this.pulse = pulse;

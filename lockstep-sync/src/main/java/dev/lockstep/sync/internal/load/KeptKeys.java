@@ -39,7 +39,7 @@ final class KeptKeys {
         this.named = context.newBoundedKeySet();
     }
 
-    void read(TargetNodes primaries, List<SoundData> servers, CommandNames names, Pulse pulse)
+    void read(TargetNodes primaries, List<SoundData> servers, CommandNames names, ProgressSink pulse)
             throws RetryLaterException, InterruptedException {
         KeyWalk walk = new KeyWalk(
                 primaries,

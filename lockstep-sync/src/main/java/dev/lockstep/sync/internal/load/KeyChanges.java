@@ -26,7 +26,7 @@ interface KeyChanges {
     /** @param database -1 for all */
     default void flushed(int database) {}
 
-    default void read(SoundData server, CommandNames names, Pulse pulse)
+    default void read(SoundData server, CommandNames names, ProgressSink pulse)
             throws RetryLaterException, InterruptedException {
         for (SoundFile file : server.files()) {
             try {

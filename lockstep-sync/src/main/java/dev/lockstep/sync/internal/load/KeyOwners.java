@@ -34,7 +34,7 @@ final class KeyOwners {
     }
 
     /** @throws OperatorNeededException if two servers hold the same key */
-    void read(List<SoundData> servers, CommandNames names, Pulse pulse)
+    void read(List<SoundData> servers, CommandNames names, ProgressSink pulse)
             throws RetryLaterException, InterruptedException {
         long keys = servers.stream().mapToLong(SoundData::keys).sum();
         if (keys * BYTES_PER_KEY > Runtime.getRuntime().maxMemory()) {

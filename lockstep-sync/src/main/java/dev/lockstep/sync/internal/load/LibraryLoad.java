@@ -30,13 +30,13 @@ final class LibraryLoad {
     private static final String OF_NO_LIBRARY = "Missing library metadata";
 
     private final CopyContext context;
-    private final LoadChoices.Present present;
+    private final LoadOptions.Present present;
     private Map<String, byte[]> wanted = new LinkedHashMap<>();
 
     /** How FUNCTION RESTORE treats the target's libraries; null to leave it out. */
     private @Nullable String policy;
 
-    LibraryLoad(CopyContext context, LoadChoices.Present present) {
+    LibraryLoad(CopyContext context, LoadOptions.Present present) {
         this.context = context;
         this.present = present;
     }
@@ -69,11 +69,11 @@ final class LibraryLoad {
             return;
         }
         Map<String, byte[]> others = new LinkedHashMap<>(there == null ? Map.of() : there);
-        if (present == LoadChoices.Present.KEPT) {
+        if (present == LoadOptions.Present.KEPT) {
             checkMissing(primaries, others);
             return;
         }
-        boolean isExact = present != LoadChoices.Present.NONE;
+        boolean isExact = present != LoadOptions.Present.NONE;
         String refusal = wanted.isEmpty() && (!isExact || others.isEmpty())
                 ? null
                 : trial(primaries, isExact ? Map.of() : others, wanted);

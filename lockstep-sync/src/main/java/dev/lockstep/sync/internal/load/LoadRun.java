@@ -42,10 +42,10 @@ public final class LoadRun {
     private final CopyOptions options;
     private final LoadFiles files;
     private final LoadReport report;
-    private final LoadChoices choices;
+    private final LoadOptions choices;
     private boolean changed;
 
-    public LoadRun(CopyOptions options, LoadFiles files, LoadReport report, LoadChoices choices) {
+    public LoadRun(CopyOptions options, LoadFiles files, LoadReport report, LoadOptions choices) {
         this.choices = choices;
         this.options = options;
         this.files = files;
@@ -221,7 +221,7 @@ public final class LoadRun {
         }
     }
 
-    private Pulse pulse(TargetNodes primaries, LeaseKeeper keeper) {
+    private ProgressSink pulse(TargetNodes primaries, LeaseKeeper keeper) {
         return bytes -> {
             if (report.advance(bytes)) {
                 keeper.throwFailure();

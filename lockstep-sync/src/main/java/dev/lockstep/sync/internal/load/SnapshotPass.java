@@ -23,10 +23,10 @@ final class SnapshotPass implements SnapshotCopy.Watch {
     private final CopyContext context;
     private final Expiries expiries;
     private final FileLibraries libraries;
-    private final Pulse pulse;
+    private final ProgressSink pulse;
     private long at;
 
-    SnapshotPass(FilePass.Target target, Expiries expiries, FileLibraries libraries, Pulse pulse) {
+    SnapshotPass(FilePass.Target target, Expiries expiries, FileLibraries libraries, ProgressSink pulse) {
         this.libraries = libraries;
         this.target = target;
         this.context = target.context();

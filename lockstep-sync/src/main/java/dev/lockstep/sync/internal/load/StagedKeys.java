@@ -28,9 +28,9 @@ final class StagedKeys {
 
     private final TargetNodes primaries;
     private final Staging staging;
-    private final Pulse pulse;
+    private final ProgressSink pulse;
 
-    StagedKeys(TargetNodes primaries, Staging staging, Pulse pulse) {
+    StagedKeys(TargetNodes primaries, Staging staging, ProgressSink pulse) {
         this.primaries = primaries;
         this.staging = staging;
         this.pulse = pulse;

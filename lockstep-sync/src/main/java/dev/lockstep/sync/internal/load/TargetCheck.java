@@ -28,10 +28,10 @@ final class TargetCheck implements Rehearsal {
 
     private final TargetNodes primaries;
     private final CopyContext context;
-    private final LoadChoices choices;
+    private final LoadOptions choices;
     private final TargetRights rights;
     private final TargetSizes sizes;
-    private final TargetRoom room;
+    private final TargetMemory room;
 
     /** Stands for any key. The user may write it, since it holds the lease. */
     private final String key;
@@ -40,14 +40,14 @@ final class TargetCheck implements Rehearsal {
     private boolean walks;
     private boolean bringsKeys;
 
-    TargetCheck(TargetNodes primaries, CopyContext context, LoadChoices choices)
+    TargetCheck(TargetNodes primaries, CopyContext context, LoadOptions choices)
             throws RetryLaterException, InterruptedException {
         this.primaries = primaries;
         this.context = context;
         this.choices = choices;
         this.rights = new TargetRights(primaries, context);
         this.sizes = new TargetSizes(context);
-        this.room = new TargetRoom(primaries, context, choices);
+        this.room = new TargetMemory(primaries, context, choices);
         this.key = context.own().trial();
     }
 
@@ -156,14 +156,14 @@ final class TargetCheck implements Rehearsal {
      */
     void end(Expiries expiries, boolean stages) throws RetryLaterException, InterruptedException {
         onKeys("SET 1", "DEL", "HGETALL");
-        boolean flushes = choices.present() == LoadChoices.Present.FLUSHED;
+        boolean flushes = choices.present() == LoadOptions.Present.FLUSHED;
         if (flushes) {
             rights.need("MULTI");
             rights.need("WAIT", "0", "1");
         }
         if (stages) {
             sweeps();
-        } else if (choices.present() == LoadChoices.Present.REMOVED
+        } else if (choices.present() == LoadOptions.Present.REMOVED
                 || (flushes && !rights.permit("FLUSHALL", "ASYNC"))) {
             scans();
             rights.end();

@@ -29,7 +29,7 @@ public final class TargetLoad {
 
     private final CopyContext context;
     private final List<SoundData> servers;
-    private final LoadChoices choices;
+    private final LoadOptions choices;
     private final boolean hasCommands;
     private final Map<SoundData, Selection> selections = new HashMap<>();
     private final Expiries expiries;
@@ -37,7 +37,7 @@ public final class TargetLoad {
     private Staging staging = Staging.NONE;
     private @Nullable KeptKeys kept;
 
-    public TargetLoad(CopyContext context, List<SoundData> servers, LoadChoices choices) {
+    public TargetLoad(CopyContext context, List<SoundData> servers, LoadOptions choices) {
         this.context = context;
         this.servers = servers;
         this.choices = choices;
@@ -51,8 +51,8 @@ public final class TargetLoad {
      *
      * @param server its files have been read
      */
-    public static Findings checkAlone(SoundData server, Pulse pulse) throws InterruptedException {
-        return new AloneCheck().run(server, pulse);
+    public static Findings checkAlone(SoundData server, ProgressSink pulse) throws InterruptedException {
+        return new OfflineCheck().run(server, pulse);
     }
 
     /**
@@ -60,10 +60,10 @@ public final class TargetLoad {
      *
      * @throws OperatorNeededException if the target cannot take something, or two servers hold the same key
      */
-    public void check(TargetNodes primaries, Pulse pulse) throws RetryLaterException, InterruptedException {
+    public void check(TargetNodes primaries, ProgressSink pulse) throws RetryLaterException, InterruptedException {
         CommandNames names = new CommandNames(primaries.records().connection());
         BitSet shared = select(names, pulse);
-        staging = new Staging(primaries.isSharded(), choices.present() == LoadChoices.Present.KEPT, shared, false);
+        staging = new Staging(primaries.isSharded(), choices.present() == LoadOptions.Present.KEPT, shared, false);
         if (staging.all()) {
             kept = new KeptKeys(context);
             kept.read(primaries, servers, names, pulse);
@@ -78,7 +78,7 @@ public final class TargetLoad {
     }
 
     /** Decides which keys are taken from each server, and returns the slots that several shards have keys of. */
-    private BitSet select(CommandNames names, Pulse pulse) throws RetryLaterException, InterruptedException {
+    private BitSet select(CommandNames names, ProgressSink pulse) throws RetryLaterException, InterruptedException {
         BitSet taken = new BitSet();
         BitSet shared = new BitSet();
         boolean haveSlots = true;
@@ -108,7 +108,7 @@ public final class TargetLoad {
         return mayOverlap ? new BitSet() : shared;
     }
 
-    private void rehearse(TargetNodes primaries, Pulse pulse) throws RetryLaterException, InterruptedException {
+    private void rehearse(TargetNodes primaries, ProgressSink pulse) throws RetryLaterException, InterruptedException {
         TargetCheck check = new TargetCheck(primaries, context, choices);
         List<Map<String, byte[]>> codes = new ArrayList<>();
         for (SoundData server : servers) {
@@ -124,7 +124,8 @@ public final class TargetLoad {
         libraries.check(primaries, codes);
     }
 
-    private Map<String, byte[]> pass(TargetNodes primaries, SoundData server, @Nullable TargetCheck check, Pulse pulse)
+    private Map<String, byte[]> pass(
+            TargetNodes primaries, SoundData server, @Nullable TargetCheck check, ProgressSink pulse)
             throws RetryLaterException, InterruptedException {
         Selection selection = Objects.requireNonNull(selections.get(server)).with(staging);
         return new FilePass(
@@ -135,7 +136,7 @@ public final class TargetLoad {
     }
 
     /** Returns how many keys had expired. */
-    public long load(TargetNodes primaries, Pulse pulse) throws RetryLaterException, InterruptedException {
+    public long load(TargetNodes primaries, ProgressSink pulse) throws RetryLaterException, InterruptedException {
         awaitFreeing(primaries, pulse);
         long evicted = evicted(primaries);
         removeLeftovers(primaries, pulse);
@@ -173,7 +174,8 @@ public final class TargetLoad {
     }
 
     /** Removes the keys that this load, or an earlier one, has left under private names. */
-    public void removeLeftovers(TargetNodes primaries, Pulse pulse) throws RetryLaterException, InterruptedException {
+    public void removeLeftovers(TargetNodes primaries, ProgressSink pulse)
+            throws RetryLaterException, InterruptedException {
         new LargeValues(primaries, context.selection()).removeLeftovers(slot -> true);
         if (!staging.isNone()) {
             new StagedKeys(primaries, staging, pulse).remove();
@@ -181,9 +183,10 @@ public final class TargetLoad {
     }
 
     /** A server frees removed keys in the background, and until then they count for its maxmemory. */
-    private void awaitFreeing(TargetNodes primaries, Pulse pulse) throws RetryLaterException, InterruptedException {
+    private void awaitFreeing(TargetNodes primaries, ProgressSink pulse)
+            throws RetryLaterException, InterruptedException {
         long since = context.now();
-        while (choices.present() != LoadChoices.Present.KEPT
+        while (choices.present() != LoadOptions.Present.KEPT
                 && context.now() - since < FREEING.toNanos()
                 && primaries.facts().stream()
                         .anyMatch(server ->

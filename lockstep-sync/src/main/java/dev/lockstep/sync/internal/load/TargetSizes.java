@@ -82,7 +82,7 @@ final class TargetSizes {
         }
         Long limit = limits.get(primary.node() + setting);
         if (limit == null) {
-            limit = TargetRoom.setting(primary.connection(), setting, -1, 0);
+            limit = TargetMemory.setting(primary.connection(), setting, -1, 0);
             limits.put(primary.node() + setting, limit);
         }
         if (limit < 0 && setting.equals(WORD)) {

@@ -32,7 +32,7 @@ class AnyDamageTest {
     @ParameterizedTest
     @CsvSource({"false, false", "true, false", "false, true"})
     void isFoundOrHarmless(boolean packs, boolean isUploaded) throws Exception {
-        Map<String, Function<MomentChoice, Cut>> choices = new LinkedHashMap<>();
+        Map<String, Function<MomentChoice, RestorePoint>> choices = new LinkedHashMap<>();
         Path folder = made(packs, isUploaded, choices);
         Map<String, String> whole = restored(folder, choices);
         assertThat(FileCheck.of(folder, LoadListener.NONE).verdict()).isEqualTo(FileCheck.Verdict.SOUND);
@@ -75,7 +75,7 @@ class AnyDamageTest {
     }
 
     /** Two shards with two runs each, an exact moment, and a slot that moves. */
-    private Path made(boolean packs, boolean isUploaded, Map<String, Function<MomentChoice, Cut>> choices)
+    private Path made(boolean packs, boolean isUploaded, Map<String, Function<MomentChoice, RestorePoint>> choices)
             throws Exception {
         List<String> after = isUploaded ? MadeBackup.uploadTo(temp.resolve("copy")) : List.of();
         try (MadeBackup made = new MadeBackup(temp.resolve("backup"), MadeBackup.START, null, 2)) {
@@ -91,7 +91,7 @@ class AnyDamageTest {
                 if (second == 6) {
                     made.shard(1).slots = new ShardSlots(made.shard(1).slots.owned(), List.of(new SlotRange(7, 7)));
                 }
-                Moment moment = made.moment();
+                RecordedMoment moment = made.moment();
                 choices.put(moment.time().toString(), choice -> choice.at(moment.time(), 0));
                 if (second == 2) {
                     MomentLog.addNamed(made.folder, "marked", moment, null);
@@ -113,10 +113,10 @@ class AnyDamageTest {
     }
 
     /** Leaves out what is refused. */
-    private static Map<String, String> restored(Path folder, Map<String, Function<MomentChoice, Cut>> choices)
+    private static Map<String, String> restored(Path folder, Map<String, Function<MomentChoice, RestorePoint>> choices)
             throws Exception {
         Map<String, String> data = new LinkedHashMap<>();
-        for (Map.Entry<String, Function<MomentChoice, Cut>> choice : choices.entrySet()) {
+        for (Map.Entry<String, Function<MomentChoice, RestorePoint>> choice : choices.entrySet()) {
             try {
                 data.put(choice.getKey(), MadeBackup.data(choice.getValue().apply(MadeBackup.choice(folder))));
             } catch (OperatorNeededException e) {

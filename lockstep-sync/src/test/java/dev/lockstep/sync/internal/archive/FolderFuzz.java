@@ -56,7 +56,7 @@ final class FolderFuzz {
             try (MadeBackup made = new MadeBackup(folder.resolve("new"), MadeBackup.START, null, 2)) {
                 made.shard(0).snapshot("a").write("SET", "key", "1");
                 made.shard(1).snapshot("b");
-                MomentLog.addNamed(made.folder, "marked", made.moment(), new Incident(made.now, "Lost", true));
+                MomentLog.addNamed(made.folder, "marked", made.moment(), new RecordedIncident(made.now, "Lost", true));
                 made.closeFiles();
                 made.shard(0).write("SET", "key", "2").write("DEL", "key");
                 made.moment();

@@ -124,12 +124,12 @@ public final class MadeBackup implements AutoCloseable {
     }
 
     /** Takes a moment, a second after the last. */
-    public Moment moment() throws IOException {
+    public RecordedMoment moment() throws IOException {
         now = now.plusSeconds(1);
-        Moment moment = new Moment(
+        RecordedMoment moment = new RecordedMoment(
                 now,
                 shards.stream()
-                        .map(one -> new Moment.Part(new Position(one.history, one.offset), one.slots, one.keys))
+                        .map(one -> new RecordedMoment.Part(new Position(one.history, one.offset), one.slots, one.keys))
                         .toList());
         log.add(moment);
         return moment;
@@ -197,9 +197,9 @@ public final class MadeBackup implements AutoCloseable {
      *
      * @throws OperatorNeededException where a load would refuse
      */
-    public static String data(Cut cut) throws IOException, InterruptedException {
+    public static String data(RestorePoint cut) throws IOException, InterruptedException {
         StringBuilder text = new StringBuilder();
-        for (Cut.Shard shard : cut.shards()) {
+        for (RestorePoint.Shard shard : cut.shards()) {
             text.append(SlotRange.text(shard.slots())).append(':');
             try (SoundData data = new SoundData(shard.files())) {
                 data.read(bytes -> {});

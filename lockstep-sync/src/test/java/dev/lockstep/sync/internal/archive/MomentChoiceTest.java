@@ -32,7 +32,7 @@ class MomentChoiceTest {
         return temp.resolve("backup");
     }
 
-    private static Cut salvaged(Path folder) {
+    private static RestorePoint salvaged(Path folder) {
         return new MomentChoice(BackupFolder.open(folder), true).make(MomentChoice::latest);
     }
 

@@ -79,7 +79,7 @@ class RetentionTest {
             try (MadeBackup made = new MadeBackup(folder, day(day++))) {
                 made.shard(0).history = name;
                 made.shard(0).snapshot(name).keys = keys.get(name);
-                MomentLog.addNamed(folder, name, made.moment(), new Incident(made.now, "Lost", true));
+                MomentLog.addNamed(folder, name, made.moment(), new RecordedIncident(made.now, "Lost", true));
                 made.stop();
             }
         }

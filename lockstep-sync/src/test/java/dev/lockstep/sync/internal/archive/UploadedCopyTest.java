@@ -115,7 +115,7 @@ class UploadedCopyTest {
     @ValueSource(strings = {"backup-format-1", "stored/df8f11e3/backup"})
     void aFolderOfFormat1IsContinuedAndUploaded(String stored) throws Exception {
         Path folder = MadeBackup.copy(Path.of("src/test/resources", stored), temp.resolve("backup"));
-        Cut before = MadeBackup.choice(folder).latest();
+        RestorePoint before = MadeBackup.choice(folder).latest();
         String data = MadeBackup.data(before);
         MadeBackup.copy(folder, copy());
         Instant later;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.MadeBackup;
-import dev.lockstep.sync.internal.archive.Moment;
+import dev.lockstep.sync.internal.archive.RecordedMoment;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -61,7 +61,7 @@ class IncidentsTest {
             Incidents incidents = new Incidents(BackupFolder.open(folder));
             made.shard(0).snapshot("a").keys = 500;
             made.shard(1).snapshot("b").keys = 500;
-            Moment whole = made.moment();
+            RecordedMoment whole = made.moment();
             Incidents.Flush arrivesLate = flush(made, 1);
             made.moment();
             incidents.see(flush(made, 0));

@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.sync.internal.archive.Moment;
+import dev.lockstep.sync.internal.archive.RecordedMoment;
 import dev.lockstep.topology.Position;
 import java.time.Instant;
 import java.util.List;
@@ -25,7 +25,7 @@ class PrimaryAnswerTest {
         return id + " :1@2 " + flags + " - 0 0 1 connected " + slots;
     }
 
-    private static Moment moment(PrimaryAnswer... answers) {
+    private static RecordedMoment moment(PrimaryAnswer... answers) {
         return PrimaryAnswer.moment(Instant.EPOCH, List.of(answers));
     }
 

@@ -15,15 +15,15 @@ import org.jspecify.annotations.Nullable;
  * @param warnings why this may not be the data that the user expects
  * @param salvaged what each shard holds instead, if this is no moment at all; else empty
  */
-public record Cut(
+public record RestorePoint(
         Instant time,
         boolean exact,
         @Nullable String name,
-        List<Cut.Shard> shards,
+        List<RestorePoint.Shard> shards,
         List<String> warnings,
         List<String> salvaged) {
 
-    public Cut {
+    public RestorePoint {
         shards = List.copyOf(shards);
         warnings = List.copyOf(warnings);
         salvaged = List.copyOf(salvaged);

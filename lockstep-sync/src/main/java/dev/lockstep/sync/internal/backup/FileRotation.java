@@ -12,7 +12,7 @@ import java.util.List;
  * Closes the file of moments, and then the increments that hold them, so that the closed files alone are a backup. It does so at
  * intervals, after each snapshot, and after each moment that a person or an incident has named. Confined to one thread.
  */
-public final class Closing {
+public final class FileRotation {
     /** A shard that is held up must not keep the writes of the others from the upload. */
     private static final Duration PATIENCE = Duration.ofSeconds(10);
 
@@ -25,7 +25,7 @@ public final class Closing {
     private String name = "";
 
     /** @param lag by how much an upload may be behind, which needs some of that time for itself */
-    public Closing(MomentLog log, Recorders recorders, Duration lag, Instant now) {
+    public FileRotation(MomentLog log, Recorders recorders, Duration lag, Instant now) {
         this.log = log;
         this.recorders = recorders;
         this.every = lag.multipliedBy(2).dividedBy(3);

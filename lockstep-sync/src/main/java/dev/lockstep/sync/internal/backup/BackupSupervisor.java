@@ -4,8 +4,8 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.archive.Archive;
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.ClosedFiles;
-import dev.lockstep.sync.internal.archive.Moment;
 import dev.lockstep.sync.internal.archive.MomentLog;
+import dev.lockstep.sync.internal.archive.RecordedMoment;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
@@ -18,7 +18,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** One run of a {@code Backup}: it takes the moments, looks after the recorders, and tidies the folder, each on its own thread. */
-public final class BackupRun {
+public final class BackupSupervisor {
     private static final long SECOND = 1_000;
     private static final Duration PATIENCE = Duration.ofMinutes(5);
 
@@ -31,7 +31,7 @@ public final class BackupRun {
     private final MomentLog log;
     private final Incidents incidents;
     private final Recorders recorders;
-    private final Closing closing;
+    private final FileRotation closing;
     private final Tidying tidying;
     private final ClosedFiles closed;
     private final Set<String> reportedDamage = new HashSet<>();
@@ -40,7 +40,8 @@ public final class BackupRun {
     private Instant unsettledAt;
     private boolean sound;
 
-    public BackupRun(BackupSource source, Archive archive, BackupOptions options, Clock clock) throws IOException {
+    public BackupSupervisor(BackupSource source, Archive archive, BackupOptions options, Clock clock)
+            throws IOException {
         this.source = source;
         this.archive = archive;
         this.options = options;
@@ -55,7 +56,7 @@ public final class BackupRun {
         Recorder.Context context = new Recorder.Context(
                 archive, options.every, clock, incidents, source.names(), options.listener::event, this::warn);
         this.recorders = new Recorders(context, source.streams(clock));
-        this.closing = new Closing(log, recorders, options.uploadLag, began);
+        this.closing = new FileRotation(log, recorders, options.uploadLag, began);
         this.tidying = new Tidying(context, log, options.deletes);
         this.closed = new ClosedFiles(
                 archive.folder(), options.packs, options.after, options.uploadLag, clock, tidying::delayed);
@@ -178,7 +179,7 @@ public final class BackupRun {
         try (MomentSource moments = source.moments(clock)) {
             while (true) {
                 try {
-                    Moment moment = moments.nextByClock();
+                    RecordedMoment moment = moments.nextByClock();
                     tidying.clockIsAhead(moments.clockAhead(moment));
                     incidents.see(moment);
                     log.add(moment);
@@ -202,7 +203,7 @@ public final class BackupRun {
 
     private void addExact(MomentSource moments) throws InterruptedException {
         try {
-            Moment moment = moments.exact();
+            RecordedMoment moment = moments.exact();
             MomentLog.addNamed(archive.folder(), MomentLog.nameOf(MomentLog.AUTO, moment.time()), moment, null);
         } catch (RetryLaterException | IOException | OperatorNeededException e) {
             warn("An exact moment is left out, because " + e.getMessage());

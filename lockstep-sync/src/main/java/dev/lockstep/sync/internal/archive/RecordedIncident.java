@@ -10,7 +10,7 @@ import java.util.Locale;
  * @param what a sentence without its full stop
  * @param lostMost whether more than half of all keys were gone
  */
-public record Incident(Instant time, String what, boolean lostMost) {
+public record RecordedIncident(Instant time, String what, boolean lostMost) {
     /** A source that had no more may well lose them in its daily work. */
     public static final int FEW_KEYS = 100;
 
@@ -21,9 +21,9 @@ public record Incident(Instant time, String what, boolean lostMost) {
         return String.format(Locale.ROOT, "%,d", keys);
     }
 
-    static Incident parse(String line) {
+    static RecordedIncident parse(String line) {
         String[] words = CheckedText.words(line, 4);
-        return new Incident(CheckedText.time(words[1]), words[3], words[2].equals("most"));
+        return new RecordedIncident(CheckedText.time(words[1]), words[3], words[2].equals("most"));
     }
 
     String line() {

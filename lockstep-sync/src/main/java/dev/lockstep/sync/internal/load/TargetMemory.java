@@ -23,7 +23,7 @@ import java.util.Locale;
 import java.util.Map;
 
 /** Compares what a load takes with the {@code maxmemory} of each primary of the target. Confined to one thread. */
-final class TargetRoom {
+final class TargetMemory {
 
     /** The places in the tables of all {@link MemoryNeed}s together; 8 bytes each. */
     private static final int PLACES = 1 << 20;
@@ -35,11 +35,11 @@ final class TargetRoom {
 
     private final TargetNodes primaries;
     private final CopyContext context;
-    private final LoadChoices choices;
+    private final LoadOptions choices;
     private final Map<TargetNode, Node> limited = new HashMap<>();
     private long sourceUsed;
 
-    TargetRoom(TargetNodes primaries, CopyContext context, LoadChoices choices)
+    TargetMemory(TargetNodes primaries, CopyContext context, LoadOptions choices)
             throws RetryLaterException, InterruptedException {
         this.primaries = primaries;
         this.context = context;
@@ -120,7 +120,7 @@ final class TargetRoom {
     /** @throws OperatorNeededException if the data surely do not fit */
     void judge() throws RetryLaterException, InterruptedException {
         Map<TargetNode, Long> freed = freed();
-        boolean keeps = choices.present() == LoadChoices.Present.KEPT;
+        boolean keeps = choices.present() == LoadOptions.Present.KEPT;
         for (Map.Entry<TargetNode, Node> each : limited.entrySet()) {
             ServerFacts facts = each.getValue().facts;
             MemoryNeed need = each.getValue().need;
@@ -159,8 +159,8 @@ final class TargetRoom {
     /** About how many bytes each primary frees before the load. */
     private Map<TargetNode, Long> freed() throws RetryLaterException, InterruptedException {
         Map<TargetNode, Long> freed = new HashMap<>();
-        boolean isRemoved = choices.present() == LoadChoices.Present.REMOVED;
-        if (choices.present() == LoadChoices.Present.FLUSHED
+        boolean isRemoved = choices.present() == LoadOptions.Present.REMOVED;
+        if (choices.present() == LoadOptions.Present.FLUSHED
                 || (isRemoved && context.selection().isAll())) {
             limited.forEach((primary, node) -> freed.put(primary, node.facts.number("used_memory")));
         } else if (isRemoved && !limited.isEmpty()) {

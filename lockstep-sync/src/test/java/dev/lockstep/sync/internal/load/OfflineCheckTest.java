@@ -15,7 +15,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class AloneCheckTest {
+class OfflineCheckTest {
 
     @TempDir
     Path folder;

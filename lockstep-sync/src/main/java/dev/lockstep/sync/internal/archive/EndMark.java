@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param time at which the backup wrote it
  * @param bytes how many of the file count, with the line itself
  */
-record Mark(long offset, int database, Instant time, long bytes) {
+record EndMark(long offset, int database, Instant time, long bytes) {
     static final String WORD = "#END:";
     private static final int LONGEST = 128;
 
@@ -36,13 +36,13 @@ record Mark(long offset, int database, Instant time, long bytes) {
      * @param crc of the bytes before it; empty if they were not read
      * @throws IllegalArgumentException if it is no mark of this place
      */
-    static Mark parse(String line, long at, OptionalLong crc) {
+    static EndMark parse(String line, long at, OptionalLong crc) {
         String[] words = CheckedText.words(CheckedText.unsigned(line).substring(WORD.length()), 5);
         if (CheckedText.number(words[3]) != at
                 || (crc.isPresent() && !words[4].equals(CheckedText.hex(crc.getAsLong())))) {
             throw new IllegalArgumentException("the bytes do not fit their checksum");
         }
-        return new Mark(
+        return new EndMark(
                 CheckedText.number(words[0]),
                 (int) CheckedText.number(words[1], Integer.MAX_VALUE),
                 CheckedText.time(words[2]),
@@ -50,7 +50,7 @@ record Mark(long offset, int database, Instant time, long bytes) {
     }
 
     /** The last one of a file; null if it has none. Reads only what follows it. */
-    static @Nullable Mark last(Path increment) throws IOException {
+    static @Nullable EndMark last(Path increment) throws IOException {
         try (DataFile file = DataFile.open(increment)) {
             int piece = LONGEST;
             for (long to = Files.size(increment); to > 0; to -= piece) {

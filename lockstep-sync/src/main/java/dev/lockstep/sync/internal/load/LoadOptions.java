@@ -8,7 +8,7 @@ import java.util.OptionalLong;
  * @param then a time in the past, if each key is to have as long to live as it had at that time
  * @param areOneSource whether servers whose files name slots are the shards of one backup
  */
-public record LoadChoices(Present present, OptionalLong then, boolean allowsEviction, boolean areOneSource) {
+public record LoadOptions(Present present, OptionalLong then, boolean allowsEviction, boolean areOneSource) {
 
     /** What the caller does about the selected keys that the target has. */
     public enum Present {

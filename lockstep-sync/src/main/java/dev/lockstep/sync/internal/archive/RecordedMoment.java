@@ -9,12 +9,12 @@ import java.util.List;
  *
  * @param time at which the last of them had answered, so the moment holds nothing that was written later
  */
-public record Moment(Instant time, List<Moment.Part> shards) {
+public record RecordedMoment(Instant time, List<RecordedMoment.Part> shards) {
 
     /** @param keys how many the primary had; -1 if that is not known, as in format 1 */
     public record Part(Position position, ShardSlots slots, long keys) {}
 
-    public Moment {
+    public RecordedMoment {
         shards = List.copyOf(shards);
     }
 

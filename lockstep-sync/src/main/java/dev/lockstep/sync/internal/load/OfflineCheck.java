@@ -27,7 +27,7 @@ import java.util.Map;
 import java.util.Set;
 
 /** Takes a load's decisions on the files of one server for a target that can do everything. It needs no server. Serves once. */
-final class AloneCheck {
+final class OfflineCheck {
 
     private static final TargetShape ANY = new TargetShape(false, Integer.MAX_VALUE);
 
@@ -43,7 +43,7 @@ final class AloneCheck {
     private final ProvisionalTimes keys = ProvisionalTimes.ofKeys();
     private final ProvisionalTimes fields = ProvisionalTimes.ofFields();
 
-    Findings run(SoundData server, Pulse pulse) throws InterruptedException {
+    Findings run(SoundData server, ProgressSink pulse) throws InterruptedException {
         List<String> damage = new ArrayList<>();
         try {
             for (SoundFile file : server.files()) {

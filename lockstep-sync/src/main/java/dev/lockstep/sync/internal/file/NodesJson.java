@@ -8,7 +8,7 @@ import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 
 /** The list of nodes that {@code redis-cli --cluster backup} writes beside the snapshots of a cluster's primaries. */
-final class ClusterNodes {
+final class NodesJson {
 
     static final String FILE = "nodes.json";
 
@@ -19,7 +19,7 @@ final class ClusterNodes {
             + "\"host\":\\s*+\"([^\"]*+)\",\\s*+\"port\":\\s*+(\\d++),\\s*+\"replicate\":\\s*+null,\\s*+"
             + "\"slots\":[^\"]*+\"slots_count\":\\s*+(\\d++)");
 
-    private ClusterNodes() {}
+    private NodesJson() {}
 
     /** A sentence for each primary with slots that has none of these files. */
     static List<String> lacking(Path list, List<ServerFiles> found) {
