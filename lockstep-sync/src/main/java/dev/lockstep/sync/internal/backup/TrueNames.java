@@ -6,9 +6,7 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Undoes the {@code rename-command} of a source, whose stream has the secret names. No other server would know them. Thread-safe.
@@ -38,7 +36,7 @@ public final class TrueNames {
         String name = names.get(seen);
         if (name == null) {
             try {
-                name = told(question.ask(words.text(0)));
+                name = question.ask(words.text(0)).element(0).element(0).string();
             } catch (RetryLaterException e) {
                 unknown.run(); // it may answer the next time
                 return words;
@@ -52,14 +50,5 @@ public final class TrueNames {
         return name.equalsIgnoreCase(seen)
                 ? words
                 : words.with(0, name.toUpperCase(Locale.ROOT).getBytes(StandardCharsets.UTF_8));
-    }
-
-    private static @Nullable String told(Reply reply) {
-        return reply.elements().stream()
-                .flatMap(command -> command.elements().stream().limit(1))
-                .map(Reply::string)
-                .filter(Objects::nonNull)
-                .findFirst()
-                .orElse(null);
     }
 }

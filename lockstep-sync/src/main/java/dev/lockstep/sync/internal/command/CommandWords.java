@@ -137,6 +137,14 @@ public final class CommandWords {
         return of(words);
     }
 
+    /** A command that takes this one as its last arguments, such as {@code COMMAND GETKEYS}. */
+    public CommandWords prefixedWith(String... first) {
+        byte[][] words = new byte[first.length + count()][];
+        Arrays.setAll(
+                words, i -> i < first.length ? first[i].getBytes(StandardCharsets.UTF_8) : bytes(i - first.length));
+        return of(words);
+    }
+
     CommandWords without(int word) {
         byte[][] words = new byte[count() - 1][];
         for (int i = 0; i < words.length; i++) {

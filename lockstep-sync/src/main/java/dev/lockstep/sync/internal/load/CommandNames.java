@@ -8,9 +8,9 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 
 /** Asks the target for the true names of the commands that the source of the files had renamed. Confined to one thread. */
@@ -57,11 +57,8 @@ final class CommandNames {
     private String trueName(CommandWords words) throws RetryLaterException, InterruptedException {
         String called = trueNames.get(words.name());
         if (called == null) {
-            List<Reply> told = target.askOrError(CommandWords.of(ascii("COMMAND"), ascii("INFO"), words.bytes(0)))
-                    .elements();
-            List<Reply> facts = told.isEmpty() ? List.of() : told.get(0).elements();
-            called =
-                    facts.isEmpty() ? words.name() : String.valueOf(facts.get(0).string());
+            Reply info = target.askOrError(CommandWords.of(ascii("COMMAND"), ascii("INFO"), words.bytes(0)));
+            called = Objects.requireNonNullElse(info.element(0).element(0).string(), words.name());
             trueNames.put(words.name(), called);
         }
         return called;

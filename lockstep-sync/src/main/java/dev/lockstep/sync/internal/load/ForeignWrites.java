@@ -26,7 +26,6 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -129,11 +128,11 @@ final class ForeignWrites {
         if (simple.contains(form)) {
             return List.of(words.bytes(1));
         }
-        byte[][] question = new byte[words.count() + 2][];
-        Arrays.setAll(question, i -> i < 2 ? ascii(i == 0 ? "COMMAND" : "GETKEYS") : words.bytes(i - 2));
-        List<byte[]> keys = primaries.records().connection().askOrError(CommandWords.of(question)).elements().stream()
-                .map(key -> Objects.requireNonNull(key.bytes()))
-                .toList();
+        List<byte[]> keys = primaries
+                .records()
+                .connection()
+                .askOrError(words.prefixedWith("COMMAND", "GETKEYS"))
+                .bulks();
         if (keys.isEmpty()) {
             byte[] name = words.bytes(0);
             throw new OperatorNeededException("the target does not know '" + KeyText.brief(name, 0, name.length)

@@ -1,7 +1,5 @@
 package dev.lockstep.sync.internal.load;
 
-import static dev.lockstep.sync.internal.command.Resp.ascii;
-
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNode;
@@ -9,7 +7,6 @@ import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -19,7 +16,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.regex.Pattern;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** Finds out whether the target has some commands and permits them, without running any. Confined to one thread. */
@@ -33,7 +29,7 @@ final class TargetRights {
 
     private static final int LONGEST_WORD = 4 << 10;
     private static final CommandWords MULTI = CommandWords.of("MULTI");
-    private static final CommandWords PING = CommandWords.of("PING");
+
     private static final Pattern REFUSAL = Pattern.compile(
             "^NOPERM|no permissions|unknown (sub)?command|not found|wrong number of arguments",
             Pattern.CASE_INSENSITIVE);
@@ -194,22 +190,15 @@ final class TargetRights {
             if (user == null
                     || !"OK"
                             .equals(primary.connection()
-                                    .askOrError(dryRun(user, PING))
+                                    .askOrError("ACL", "DRYRUN", user, "PING")
                                     .string())) {
                 return List.of();
             }
             String name = user;
             return primary.connection()
                     .askAll(commands.stream()
-                            .map(command -> dryRun(name, command))
+                            .map(command -> command.prefixedWith("ACL", "DRYRUN", name))
                             .toList());
         }
-    }
-
-    private static CommandWords dryRun(String user, CommandWords command) {
-        List<byte[]> words =
-                new ArrayList<>(List.of(ascii("ACL"), ascii("DRYRUN"), user.getBytes(StandardCharsets.UTF_8)));
-        IntStream.range(0, command.count()).mapToObj(command::bytes).forEach(words::add);
-        return CommandWords.of(words.toArray(byte[][]::new));
     }
 }

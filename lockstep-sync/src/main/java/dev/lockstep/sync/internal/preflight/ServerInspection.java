@@ -1,7 +1,5 @@
 package dev.lockstep.sync.internal.preflight;
 
-import static dev.lockstep.sync.internal.command.Resp.ascii;
-
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
@@ -11,7 +9,6 @@ import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.ServerVersion;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -132,13 +129,6 @@ final class ServerInspection {
     }
 
     private Reply rehearse(String user, CommandWords command) throws RetryLaterException, InterruptedException {
-        byte[][] words = new byte[command.count() + 3][];
-        words[0] = ascii("ACL");
-        words[1] = ascii("DRYRUN");
-        words[2] = user.getBytes(StandardCharsets.UTF_8);
-        for (int i = 0; i < command.count(); i++) {
-            words[i + 3] = command.bytes(i);
-        }
-        return server.askOrError(CommandWords.of(words));
+        return server.askOrError(command.prefixedWith("ACL", "DRYRUN", user));
     }
 }

@@ -32,8 +32,6 @@ final class ForeignCommands {
     private record Places(int first, int last, int step, boolean depend) {}
 
     private static final Places NONE = new Places(0, 0, 0, false);
-    private static final byte[] COMMAND = ascii("COMMAND");
-    private static final byte[] GETKEYS = ascii("GETKEYS");
 
     private final SourceReader source;
     private final Consumer<String> leftOut;
@@ -114,16 +112,7 @@ final class ForeignCommands {
     }
 
     private @Nullable List<byte[]> keysOfOne(CommandWords words) throws RetryLaterException, InterruptedException {
-        byte[][] question = new byte[words.count() + 2][];
-        question[0] = COMMAND;
-        question[1] = GETKEYS;
-        for (int i = 0; i < words.count(); i++) {
-            question[i + 2] = words.bytes(i);
-        }
-        List<byte[]> keys = source.ask(CommandWords.of(question)).elements().stream()
-                .map(Reply::bytes)
-                .filter(key -> key != null)
-                .toList();
+        List<byte[]> keys = source.ask(words.prefixedWith("COMMAND", "GETKEYS")).bulks();
         return keys.isEmpty() ? null : keys;
     }
 }

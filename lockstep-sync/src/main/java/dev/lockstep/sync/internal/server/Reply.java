@@ -46,6 +46,16 @@ public sealed interface Reply {
         return List.of();
     }
 
+    /** One element of an array; {@link #NIL} if there is no such element. */
+    default Reply element(int index) {
+        return index < elements().size() ? elements().get(index) : NIL;
+    }
+
+    /** The bulk strings of an array. */
+    default List<byte[]> bulks() {
+        return elements().stream().map(Reply::bytes).filter(Objects::nonNull).toList();
+    }
+
     /** An array of names and values, as {@code HGETALL} returns it, in its order. */
     default Map<String, Reply> fields() {
         List<Reply> words = elements();

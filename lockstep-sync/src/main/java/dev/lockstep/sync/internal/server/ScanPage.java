@@ -6,7 +6,6 @@ import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.NodeAddress;
 import java.util.List;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,12 +34,7 @@ public record ScanPage(String cursor, List<byte[]> keys) {
             throw new OperatorNeededException(node
                     + " answered SCAN without a cursor; expected a cursor and keys. Is it a Redis or Valkey server?");
         }
-        return new ScanPage(
-                cursor,
-                parts.get(1).elements().stream()
-                        .map(Reply::bytes)
-                        .filter(Objects::nonNull)
-                        .toList());
+        return new ScanPage(cursor, parts.get(1).bulks());
     }
 
     public boolean isLast() {
