@@ -151,16 +151,16 @@ public final class LargeValues {
         Part place = new Part(database, KeySlot.of(key), selection.sourceSlot(key));
         byte[] part = ascii(place.name(selection.own()));
         int slot = route.isSharded() ? place.slot() : 0;
-        instead.brings(0, 0, CommandWords.of("HSET", selection.own().parts(), "field", ""), 0);
-        instead.brings(0, 0, CommandWords.of("HDEL", selection.own().parts(), "field"), 0);
-        instead.brings(slot, database, CommandWords.of("MULTI"), 0);
-        instead.brings(slot, database, CommandWords.of(ascii("UNLINK"), key), 0);
-        instead.brings(slot, database, CommandWords.of(ascii("RENAME"), part, key), 0);
+        instead.keyCommand(0, 0, CommandWords.of("HSET", selection.own().parts(), "field", ""), 0);
+        instead.keyCommand(0, 0, CommandWords.of("HDEL", selection.own().parts(), "field"), 0);
+        instead.keyCommand(slot, database, CommandWords.of("MULTI"), 0);
+        instead.keyCommand(slot, database, CommandWords.of(ascii("UNLINK"), key), 0);
+        instead.keyCommand(slot, database, CommandWords.of(ascii("RENAME"), part, key), 0);
         try {
             value.build(
                     part,
                     limit(primaryOf(slot)),
-                    words -> instead.brings(slot, database, CommandWords.of(words.toArray(byte[][]::new)), 0));
+                    words -> instead.keyCommand(slot, database, CommandWords.of(words.toArray(byte[][]::new)), 0));
         } catch (OperatorNeededException e) {
             throw SnapshotKeys.named(database, key, e);
         }

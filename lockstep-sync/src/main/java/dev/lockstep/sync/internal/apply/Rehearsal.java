@@ -18,7 +18,7 @@ public interface Rehearsal {
      *
      * @param payload how many bytes of the value it has besides these words
      */
-    void brings(int slot, int database, CommandWords words, long payload)
+    void keyCommand(int slot, int database, CommandWords words, long payload)
             throws RetryLaterException, InterruptedException;
 
     /**
@@ -26,10 +26,10 @@ public interface Rehearsal {
      *
      * @param isPlain whether it is a short string that does not expire
      */
-    default void bringsWhole(int slot, int database, byte[] key, boolean isPlain, long payload)
+    default void wholeKey(int slot, int database, byte[] key, boolean isPlain, long payload)
             throws RetryLaterException, InterruptedException {
         CommandWords words = isPlain ? CommandWords.of("MSET", "", "") : CommandWords.of("RESTORE", "", "0", "");
-        brings(slot, database, words.with(1, key), payload);
+        keyCommand(slot, database, words.with(1, key), payload);
     }
 
     /** A command of the files. */

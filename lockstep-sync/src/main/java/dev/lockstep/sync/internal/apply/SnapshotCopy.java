@@ -216,7 +216,7 @@ public final class SnapshotCopy {
                 byte[] name = SnapshotKeys.copy(key);
                 boolean isPlain = expireAt < 0 && value.plain(SnapshotWriter.PLAIN_BYTES) != null;
                 instead.value(slot, name, SnapshotKeys.conversion(splitter, target, losses), expireAt);
-                instead.bringsWhole(slot, database, name, isPlain, value.payloadLength());
+                instead.wholeKey(slot, database, name, isPlain, value.payloadLength());
             }
             return;
         }
@@ -232,7 +232,7 @@ public final class SnapshotCopy {
             byte[] name = SnapshotKeys.copy(key);
             instead.value(slot, name, conversion, expireAt);
             if (isOnePayload) {
-                instead.bringsWhole(slot, database, name, false, conversion.length());
+                instead.wholeKey(slot, database, name, false, conversion.length());
             } else {
                 large.rehearse(database, name, conversion, instead);
             }

@@ -78,7 +78,7 @@ public final class SnapshotKeys {
      * @param copied whether a key of a database is to be copied
      * @throws OperatorNeededException names the key
      */
-    public void requireAllCross(
+    public void requireAllFit(
             RdbFormat target, ModuleTrial modules, Set<Loss> allowed, BiPredicate<Integer, byte[]> copied)
             throws IOException, InterruptedException, RetryLaterException {
         RdbSplitter first = walk();
@@ -88,8 +88,8 @@ public final class SnapshotKeys {
         }
     }
 
-    /** As {@link #requireAllCross}, but always reads the whole snapshot, and so finds every module that the target lacks. It leaves out libraries. */
-    public void requireEachCrosses(
+    /** As {@link #requireAllFit}, but always reads the whole snapshot, and so finds every module that the target lacks. It leaves out libraries. */
+    public void requireEachFits(
             RdbFormat target, ModuleTrial modules, Set<Loss> allowed, BiPredicate<Integer, byte[]> copied)
             throws IOException, InterruptedException, RetryLaterException {
         requireCrossing(target, modules, allowed, copied, false);

@@ -83,7 +83,7 @@ final class CutOverRun implements AutoCloseable {
     }
 
     private void awaitInStep() throws InterruptedException {
-        while (!copy.awaitInStep(context.patience())) {
+        while (!copy.awaitInStep(context.timeout())) {
             // however long it takes
         }
     }

@@ -147,7 +147,7 @@ final class HandOver implements AutoCloseable {
             for (CompletableFuture<Reply> each : gone) {
                 records.await(each, CommandWords.of("UNLINK"));
             }
-            keeper.rest(); // or it would take the missing lease for a loss
+            keeper.stopRenewing(); // or it would take the missing lease for a loss
             context.ownership().register().leave(records);
             records.ask("DEL", context.own().owner(), context.own().epoch());
             replicated.await(context::now);
@@ -187,7 +187,7 @@ final class HandOver implements AutoCloseable {
     private static void checkRemembered(List<Integer> lanes, TargetNodes primaries)
             throws RetryLaterException, InterruptedException {
         Map<Integer, ShardRecord> remembered = new HashMap<>();
-        new TargetStore(primaries).memory().lanes().forEach(each -> remembered.put(each.lane(), each));
+        new TargetStore(primaries).storedRecord().shards().forEach(each -> remembered.put(each.shardNumber(), each));
         for (int lane : lanes) {
             ShardRecord record = remembered.get(lane);
             if (record == null || record.phase() != ShardRecord.Phase.LIVE) {

@@ -82,12 +82,12 @@ public final class RunningCopy implements AutoCloseable {
         checks.require(offer);
         KnownDeployment known = checks.checkOtherCopies();
         this.keeper = opened(LeaseKeeper.start(context), LeaseKeeper::close);
-        if (keeper.memory().lanes().isEmpty()
-                || !known.isSourceOf(keeper.memory())) { // a copy that resumes checks each write
+        if (keeper.storedRecord().shards().isEmpty()
+                || !known.isSourceOf(keeper.storedRecord())) { // a copy that resumes checks each write
             checks.checkMapping(offer);
         }
         TargetPreparation preparation = new TargetPreparation(context, events, known);
-        CopyRecord stored = preparation.prepare(keeper.memory());
+        CopyRecord stored = preparation.prepare(keeper.storedRecord());
         try {
             checks.checkOtherCopies(); // a copy in the other direction may have begun at the same time
         } catch (SyncException | OperatorNeededException e) {
@@ -109,7 +109,7 @@ public final class RunningCopy implements AutoCloseable {
         }
         Optional.ofNullable(way.obstacle(context.own())).ifPresent(obstacle -> LOG.warn("{}", obstacle));
         PsyncCopier psync = new PsyncCopier(source, context, events);
-        opened(psync, Copier::close).start(stored.lanes());
+        opened(psync, Copier::close).start(stored.shards());
         return psync;
     }
 

@@ -83,7 +83,7 @@ final class TargetPreparation {
                 register.join(store.records());
                 store.forgetAll();
                 store.write(context.selection(), source.identity());
-                return store.memory();
+                return store.storedRecord();
             }
             ExistingKeys existing = new ExistingKeys(primaries, context);
             if (options.existing == Existing.FAIL) {

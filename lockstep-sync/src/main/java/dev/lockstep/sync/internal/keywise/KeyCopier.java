@@ -112,7 +112,7 @@ final class KeyCopier {
                         context.selection().atTarget(value.key()), value.payload(), value.expireAt()));
             }
             // A key that has changed and changed back may have been compared in between.
-            if ((differs || marked) && context.touched().isHeard()) {
+            if ((differs || marked) && context.touched().hasListeners()) {
                 DatabaseKey there = context.selection().atTarget(value.key());
                 context.touched().key(there.database(), there.bytes());
             }

@@ -190,7 +190,7 @@ public final class KeywiseCopier extends CopyThread implements Copier {
 
     @Override
     public void close() {
-        stopAll(List.of(this), setup.context().patience());
+        stopAll(List.of(this), setup.context().timeout());
     }
 
     @Override

@@ -49,9 +49,9 @@ final class KeywiseRecords {
             String history = told.get(i).info().field("master_replid");
             store.write(record(i + 1, ShardRecord.Phase.DIVERGED, Objects.requireNonNullElse(history, NO_HISTORY)));
         }
-        for (ShardRecord former : store.memory().lanes()) {
-            if (former.lane() > told.size()) {
-                store.forget(former.lane());
+        for (ShardRecord former : store.storedRecord().shards()) {
+            if (former.shardNumber() > told.size()) {
+                store.forget(former.shardNumber());
             }
         }
         store.watch(own).write();

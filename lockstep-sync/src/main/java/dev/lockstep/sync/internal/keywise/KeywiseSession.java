@@ -133,8 +133,8 @@ final class KeywiseSession implements AutoCloseable {
         context.ownership().check();
         target.check();
         source.check();
-        evictions.turn(began);
-        store.turn(began);
+        evictions.poll(began);
+        store.pollCanaries(began);
         if (began - lookedAt >= SECOND) {
             lookedAt = began;
             look();

@@ -73,7 +73,7 @@ final class SourceKeyChecks {
     /** The run ids of the primaries when the copy was last live. */
     private Set<String> followed() throws RetryLaterException, InterruptedException {
         Set<Integer> lanes = new HashSet<>();
-        store.memory().lanes().forEach(record -> lanes.add(record.lane()));
+        store.storedRecord().shards().forEach(record -> lanes.add(record.shardNumber()));
         IntStream.rangeClosed(1, source.all().size()).forEach(lanes::add);
         Set<String> processes = new HashSet<>();
         for (int lane : lanes) {

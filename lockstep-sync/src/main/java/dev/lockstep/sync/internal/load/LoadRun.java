@@ -175,7 +175,7 @@ public final class LoadRun {
             try {
                 return writable(context, false);
             } catch (RetryLaterException e) {
-                if (context.now() - since > context.patience().toNanos()) {
+                if (context.now() - since > context.timeout().toNanos()) {
                     throw e;
                 }
                 Thread.sleep(LOOK_MILLIS);
@@ -211,7 +211,7 @@ public final class LoadRun {
         TargetNodes primaries = context.connect();
         try {
             if (atRest) {
-                KeyWalk.requireRest(primaries);
+                KeyWalk.requireNoOpenSlots(primaries);
             }
             ReplicaWait.removeMarkers(primaries);
             return primaries;
@@ -245,7 +245,7 @@ public final class LoadRun {
     private static long leave(TargetNodes primaries, LeaseKeeper keeper)
             throws RetryLaterException, InterruptedException {
         ReplicaWait.removeMarkers(primaries);
-        keeper.rest();
+        keeper.stopRenewing();
         primaries
                 .records()
                 .connection()

@@ -54,7 +54,7 @@ final class SnapshotPass implements SnapshotCopy.Watch {
 
     private void tryModules(SnapshotKeys keys) throws IOException, RetryLaterException, InterruptedException {
         Selection selection = target.selection();
-        keys.requireEachCrosses(
+        keys.requireEachFits(
                 context.targetFormat(),
                 new ModuleTrial(target.primaries(), selection),
                 context.losses(),

@@ -59,7 +59,7 @@ final class TargetCheck implements Rehearsal {
     }
 
     @Override
-    public void brings(int slot, int database, CommandWords words, long payload)
+    public void keyCommand(int slot, int database, CommandWords words, long payload)
             throws RetryLaterException, InterruptedException {
         bringsKeys = bringsKeys || !words.name().matches("FLUSH.*|SWAPDB");
         TargetNode primary = primaries.of(slot);
@@ -81,7 +81,7 @@ final class TargetCheck implements Rehearsal {
 
     @Override
     public void command(int slot, int database, CommandWords words) throws RetryLaterException, InterruptedException {
-        brings(slot, database, words, 0);
+        keyCommand(slot, database, words, 0);
         sizes.result(primaries.of(slot), database, words);
         room.command(slot, words);
         if (words.is(0, "SWAPDB")) {
@@ -98,15 +98,15 @@ final class TargetCheck implements Rehearsal {
             sweeps();
         } else if (effect instanceof Effect.Transfer transfer) {
             if (transfer.element() == null) {
-                brings(transfer.fromSlot(), 0, transfer.peek(), 0);
+                keyCommand(transfer.fromSlot(), 0, transfer.peek(), 0);
             }
-            brings(transfer.toSlot(), 0, transfer.put(new byte[0]), 0);
-            brings(transfer.fromSlot(), 0, transfer.take(), 0);
+            keyCommand(transfer.toSlot(), 0, transfer.put(new byte[0]), 0);
+            keyCommand(transfer.fromSlot(), 0, transfer.take(), 0);
         } else {
             rights.need("DUMP", key);
             rights.need("RESTORE", key, "0", "");
             if (effect instanceof Effect.Computation computation) {
-                brings(computation.slot(), 0, keyed.words(), 0);
+                keyCommand(computation.slot(), 0, keyed.words(), 0);
             } else {
                 readsTimes();
             }
@@ -189,7 +189,7 @@ final class TargetCheck implements Rehearsal {
         }
         rights.end();
         if (walks && primaries.isSharded()) {
-            KeyWalk.requireRest(primaries);
+            KeyWalk.requireNoOpenSlots(primaries);
         }
         if (!bringsKeys && !context.selection().isAll()) {
             context.leftOut()

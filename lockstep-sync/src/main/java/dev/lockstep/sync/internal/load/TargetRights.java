@@ -89,7 +89,7 @@ final class TargetRights {
 
         Node(TargetNode primary) throws RetryLaterException, InterruptedException {
             this.primary = primary;
-            try (TargetNode aside = context.connectAside(primary)) {
+            try (TargetNode aside = context.connectExtra(primary)) {
                 Reply told = aside.connection().askOrError(MULTI);
                 if (!(told instanceof Reply.Failure)) {
                     told = aside.connection().askOrError("EXEC");
@@ -175,7 +175,7 @@ final class TargetRights {
         }
 
         private List<Reply> queued(List<CommandWords> commands) throws RetryLaterException, InterruptedException {
-            try (TargetNode aside = context.connectAside(primary)) {
+            try (TargetNode aside = context.connectExtra(primary)) {
                 // Nothing is sent to a proxy that would run it at once.
                 boolean queues = aside.connection().askOrError(MULTI) instanceof Reply.Status
                         && "QUEUED"

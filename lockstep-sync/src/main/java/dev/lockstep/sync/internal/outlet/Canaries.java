@@ -37,7 +37,7 @@ public final class Canaries {
     public Canaries(TargetNodes primaries, ShardRecord record) {
         this.primaries = primaries;
         this.record = record;
-        this.field = TargetStore.field(record.lane()) + ":sign";
+        this.field = TargetStore.field(record.shardNumber()) + ":sign";
         this.value = Long.toString(record.copyId());
     }
 
@@ -71,13 +71,14 @@ public final class Canaries {
             if (text == null) {
                 throw new DivergenceException(LOST);
             }
-            earliest = ShardRecord.parse(record.lane(), text, primaries.own()).until(earliest);
+            earliest = ShardRecord.parse(record.shardNumber(), text, primaries.own())
+                    .until(earliest);
         }
         return earliest;
     }
 
     /** Checks once a second, without waiting, and throws {@link DivergenceException} if a canary was missing. */
-    void turn(long now) {
+    void poll(long now) {
         if (asked.isEmpty() && now - askedAt >= LOOK_EVERY) {
             askedAt = now;
             asked.addAll(send("HGET", field));

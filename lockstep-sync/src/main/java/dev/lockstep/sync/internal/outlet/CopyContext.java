@@ -25,7 +25,7 @@ public final class CopyContext {
 
     private final ServerAccess target;
     private final Ownership ownership;
-    private final Duration patience;
+    private final Duration timeout;
     private final LongSupplier clock;
     private final LongSupplier wallClock;
     private final Libraries libraries = new Libraries();
@@ -50,7 +50,7 @@ public final class CopyContext {
             LongSupplier clock,
             LongSupplier wallClock) {
         this.target = target;
-        this.patience = target.deployment().timeout();
+        this.timeout = target.deployment().timeout();
         this.ownership = new Ownership(new CopyRegister(options.selection, source));
         this.options = options;
         this.throttle = options.newThrottle(clock);
@@ -78,12 +78,12 @@ public final class CopyContext {
     }
 
     /** A further connection to a node, for questions that spoil it. */
-    public TargetNode connectAside(TargetNode primary) throws RetryLaterException, InterruptedException {
+    public TargetNode connectExtra(TargetNode primary) throws RetryLaterException, InterruptedException {
         return TargetNodes.open(primary.node(), this);
     }
 
     TargetNode unconnected(NodeAddress node) {
-        return new TargetNode(node, UNANSWERED_BYTES, clock, patience, throttle);
+        return new TargetNode(node, UNANSWERED_BYTES, clock, timeout, throttle);
     }
 
     public TargetShape shape() {
@@ -170,8 +170,8 @@ public final class CopyContext {
         return ownership;
     }
 
-    public Duration patience() {
-        return patience;
+    public Duration timeout() {
+        return timeout;
     }
 
     /** Milliseconds since 1970. */

@@ -13,13 +13,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * The record that a deployment keeps of the copy that is made into it. Immutable.
  *
- * @param lanes the records of the source shards
+ * @param shards the records of the source shards
  * @param selection what is copied; null if not recorded, which for an existing copy means everything
  * @param source null if not recorded, as in format 1
  * @param isBegun whether the copy has written data; if not, the target's keys are not the copy's
  */
 public record CopyRecord(
-        List<ShardRecord> lanes,
+        List<ShardRecord> shards,
         @Nullable String selection,
         @Nullable DeploymentIdentity source,
         boolean isBegun) {
@@ -39,7 +39,7 @@ public record CopyRecord(
     static final int LATEST = 2;
 
     public CopyRecord {
-        lanes = List.copyOf(lanes);
+        shards = List.copyOf(shards);
     }
 
     /** The keys that a recorded {@link #selection} stands for. */
@@ -49,7 +49,7 @@ public record CopyRecord(
 
     /** Whether one of these histories is that of a source shard. */
     public boolean continues(Set<String> histories) {
-        return lanes.stream().anyMatch(lane -> histories.contains(lane.history()));
+        return shards.stream().anyMatch(shard -> histories.contains(shard.history()));
     }
 
     /**
@@ -58,7 +58,7 @@ public record CopyRecord(
      * @throws OperatorNeededException if it is of a later format, or cannot be read
      */
     public static CopyRecord of(Reply told, OwnKeys own) {
-        List<ShardRecord> lanes = new ArrayList<>();
+        List<ShardRecord> shards = new ArrayList<>();
         String selection = null;
         DeploymentIdentity source = null;
         int format = 1;
@@ -74,7 +74,7 @@ public record CopyRecord(
                     case FORMAT -> format = known(Integer.parseInt(value));
                     default -> {
                         if (!field.startsWith(CopyRegister.FIELD)) {
-                            lanes.add(ShardRecord.parse(Integer.parseInt(field), value, own));
+                            shards.add(ShardRecord.parse(Integer.parseInt(field), value, own));
                         }
                     }
                 }
@@ -87,7 +87,7 @@ public record CopyRecord(
             }
         }
         return new CopyRecord(
-                lanes, selection, source, begun || !lanes.isEmpty() || (format == 1 && selection != null));
+                shards, selection, source, begun || !shards.isEmpty() || (format == 1 && selection != null));
     }
 
     private static int known(int format) {

@@ -75,7 +75,7 @@ public final class Evictions {
     }
 
     /** As {@link #check}, once a second, without waiting. */
-    public void turn(long now) {
+    public void poll(long now) {
         if (watching && asked.isEmpty() && now - askedAt >= LOOK_EVERY) {
             askedAt = now;
             primaries

@@ -85,7 +85,7 @@ public final class KeyWalk {
     }
 
     /** @throws RetryLaterException if a walk could not begin, because a slot of this sharded target is open */
-    public static void requireRest(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+    public static void requireNoOpenSlots(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         for (TargetNode primary : primaries.all()) {
             slotsOf(primary);
         }

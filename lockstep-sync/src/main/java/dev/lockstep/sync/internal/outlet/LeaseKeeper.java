@@ -15,7 +15,7 @@ public final class LeaseKeeper implements AutoCloseable {
 
     private final CopyContext context;
     private final Thread thread;
-    private CopyRecord memory = CopyRecord.NOTHING;
+    private CopyRecord storedRecord = CopyRecord.NOTHING;
     private @Nullable TargetNode primary;
     private volatile @Nullable RuntimeException failure;
 
@@ -50,7 +50,7 @@ public final class LeaseKeeper implements AutoCloseable {
         }
         context.learnt(TargetFacts.ask(node, context.target().isSharded(), own));
         context.ownership().register().forgetIfDropped(node);
-        memory = TargetStore.memory(node, context.own());
+        storedRecord = TargetStore.storedRecord(node, context.own());
     }
 
     private ServerConnection node() throws RetryLaterException, InterruptedException {
@@ -70,8 +70,8 @@ public final class LeaseKeeper implements AutoCloseable {
     }
 
     /** The target's record of a copy at the time when the lease was taken. */
-    public CopyRecord memory() {
-        return memory;
+    public CopyRecord storedRecord() {
+        return storedRecord;
     }
 
     private void keep() {
@@ -100,7 +100,7 @@ public final class LeaseKeeper implements AutoCloseable {
     }
 
     /** Stops renewing the lease. */
-    public void rest() throws InterruptedException {
+    public void stopRenewing() throws InterruptedException {
         thread.interrupt();
         thread.join();
     }
@@ -109,7 +109,7 @@ public final class LeaseKeeper implements AutoCloseable {
     public void close() {
         thread.interrupt();
         try {
-            thread.join(context.patience().toMillis());
+            thread.join(context.timeout().toMillis());
             if (primary != null) {
                 context.ownership().release(node());
             }

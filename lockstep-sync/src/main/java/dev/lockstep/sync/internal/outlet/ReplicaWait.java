@@ -40,7 +40,7 @@ public final class ReplicaWait {
             int slot = primary == primaries.records() ? 0 : primaries.slotOf(primary);
             primary.connection().ask("SET", context.own().waitMarker(slot), "1");
         }
-        return new ReplicaWait(new TargetTopology(context.target()), all, context.patience());
+        return new ReplicaWait(new TargetTopology(context.target()), all, context.timeout());
     }
 
     /** Deletes the keys that {@link #by} writes. */

@@ -14,7 +14,7 @@ import java.util.stream.Stream;
  * The target's record of one source shard: the offset from which its stream must be read again, or the progress of its full copy.
  * It may lag behind the target's data, but is never ahead. Immutable.
  *
- * @param lane a number that stays with the source shard
+ * @param shardNumber a number that stays with the source shard
  * @param copyId a random id of the full copy
  * @param phase whether the full copy is done
  * @param history in which the offset counts
@@ -26,7 +26,7 @@ import java.util.stream.Stream;
  * @param slots the slots that its stream covers, as far as it has been applied: see {@code Custody}
  */
 public record ShardRecord(
-        int lane,
+        int shardNumber,
         long copyId,
         Phase phase,
         String history,
@@ -64,24 +64,28 @@ public record ShardRecord(
     }
 
     public ShardRecord in(Phase next) {
-        return new ShardRecord(lane, copyId, next, history, offset, database, copiedTo, repairs, snapshot, slots);
+        return new ShardRecord(
+                shardNumber, copyId, next, history, offset, database, copiedTo, repairs, snapshot, slots);
     }
 
     public ShardRecord at(String newHistory, long newOffset, int newDatabase) {
         return new ShardRecord(
-                lane, copyId, phase, newHistory, newOffset, newDatabase, copiedTo, repairs, snapshot, slots);
+                shardNumber, copyId, phase, newHistory, newOffset, newDatabase, copiedTo, repairs, snapshot, slots);
     }
 
     public ShardRecord owning(List<SlotRange> newSlots) {
-        return new ShardRecord(lane, copyId, phase, history, offset, database, copiedTo, repairs, snapshot, newSlots);
+        return new ShardRecord(
+                shardNumber, copyId, phase, history, offset, database, copiedTo, repairs, snapshot, newSlots);
     }
 
     public ShardRecord copiedTo(long newCopiedTo) {
-        return new ShardRecord(lane, copyId, phase, history, offset, database, newCopiedTo, repairs, snapshot, slots);
+        return new ShardRecord(
+                shardNumber, copyId, phase, history, offset, database, newCopiedTo, repairs, snapshot, slots);
     }
 
     public ShardRecord repaired() {
-        return new ShardRecord(lane, copyId, phase, history, offset, database, copiedTo, repairs + 1, snapshot, slots);
+        return new ShardRecord(
+                shardNumber, copyId, phase, history, offset, database, copiedTo, repairs + 1, snapshot, slots);
     }
 
     /**
@@ -106,7 +110,7 @@ public record ShardRecord(
      *
      * @throws OperatorNeededException if it is something else
      */
-    public static ShardRecord parse(int lane, String text, OwnKeys own) {
+    public static ShardRecord parse(int shardNumber, String text, OwnKeys own) {
         Map<String, String> fields = new HashMap<>();
         for (String word : text.split(" ", -1)) {
             int equals = word.indexOf('=');
@@ -116,7 +120,7 @@ public record ShardRecord(
         }
         try {
             return new ShardRecord(
-                    lane,
+                    shardNumber,
                     Long.parseLong(field(fields, "generation")),
                     Phase.valueOf(field(fields, "phase")),
                     field(fields, "history"),
@@ -131,7 +135,8 @@ public record ShardRecord(
                             .toList());
         } catch (IllegalArgumentException e) {
             throw new OperatorNeededException(
-                    "The target's record of source shard " + lane + " says \"" + text + "\", which cannot be read ("
+                    "The target's record of source shard " + shardNumber + " says \"" + text
+                            + "\", which cannot be read ("
                             + e.getMessage() + "). Was it written by a newer version? Delete the keys that begin with "
                             + own.prefix() + " for a new full copy",
                     e);

@@ -97,7 +97,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     private static ServerLink opened(NodeAddress node, CompletableFuture<ServerLink> link, CopyContext context)
             throws RetryLaterException, InterruptedException {
         try {
-            return ServerAccess.await(link, node, context.patience());
+            return ServerAccess.await(link, node, context.timeout());
         } catch (RetryLaterException e) {
             if (link.isCompletedExceptionally()) {
                 context.target().suspect(node, String.valueOf(e.getMessage()));

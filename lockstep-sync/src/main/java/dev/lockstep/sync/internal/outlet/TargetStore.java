@@ -37,11 +37,12 @@ public final class TargetStore {
         return text == null ? null : ShardRecord.parse(lane, text, own());
     }
 
-    public CopyRecord memory() throws RetryLaterException, InterruptedException {
-        return memory(records, own());
+    public CopyRecord storedRecord() throws RetryLaterException, InterruptedException {
+        return storedRecord(records, own());
     }
 
-    static CopyRecord memory(ServerConnection records, OwnKeys own) throws RetryLaterException, InterruptedException {
+    static CopyRecord storedRecord(ServerConnection records, OwnKeys own)
+            throws RetryLaterException, InterruptedException {
         return CopyRecord.of(records.ask("HGETALL", own.records()), own);
     }
 
@@ -70,7 +71,7 @@ public final class TargetStore {
     /** Deletes the records of all shards, so that each gets a new full copy. The copied data stays. */
     public void forgetAll() throws RetryLaterException, InterruptedException {
         List<String> words = new ArrayList<>(List.of("HDEL", own().records()));
-        memory().lanes().forEach(record -> words.add(Integer.toString(record.lane())));
+        storedRecord().shards().forEach(record -> words.add(Integer.toString(record.shardNumber())));
         if (words.size() > 2) {
             records.ask(CommandWords.of(words.toArray(String[]::new)));
         }
@@ -86,7 +87,7 @@ public final class TargetStore {
         records.ask(
                 "HSET",
                 own().records(),
-                Integer.toString(record.lane()),
+                Integer.toString(record.shardNumber()),
                 record.toString(),
                 CopyRecord.BEGUN,
                 "1",
@@ -107,7 +108,7 @@ public final class TargetStore {
     public Map<Integer, Long> checkpoints(ShardRecord record) throws RetryLaterException, InterruptedException {
         Map<Integer, Long> offsets = new HashMap<>();
         int slots = primaries.isSharded() ? KeySlot.COUNT : 1;
-        String field = field(record.lane());
+        String field = field(record.shardNumber());
         List<CompletableFuture<Reply>> asked = new ArrayList<>(slots);
         for (int slot = 0; slot < slots; slot++) {
             asked.add(primaries.of(slot).connection().send(CommandWords.of("HGET", own().checkpoints(slot), field)));
@@ -122,7 +123,7 @@ public final class TargetStore {
         return offsets;
     }
 
-    /** Makes {@link #turn} check the canaries of this full copy. */
+    /** Makes {@link #pollCanaries} check the canaries of this full copy. */
     public Canaries watch(ShardRecord record) {
         Canaries those = new Canaries(primaries, record);
         signs = those;
@@ -130,9 +131,9 @@ public final class TargetStore {
     }
 
     /** @throws DivergenceException if the target has lost what it was given */
-    public void turn(long now) {
+    public void pollCanaries(long now) {
         if (signs != null) {
-            signs.turn(now);
+            signs.poll(now);
         }
     }
 

@@ -25,7 +25,7 @@ public final class TouchedKeys {
     }
 
     /** Whether anybody listens. If not, the caller can save the work of finding the keys. */
-    public boolean isHeard() {
+    public boolean hasListeners() {
         return !listeners.isEmpty();
     }
 

@@ -75,7 +75,7 @@ public final class PreflightRun {
 
     /** @param memory the target's record of a copy from this source */
     public CopyWay way(PsyncOffer offer, CopyRecord memory) {
-        return CopyWay.of(offer, psync().isRenamed(), memory.lanes());
+        return CopyWay.of(offer, psync().isRenamed(), memory.shards());
     }
 
     private OwnKeys own() {
@@ -167,7 +167,7 @@ public final class PreflightRun {
             if (!options.acceptsLoss && (lost || (held.copy() && !way.isKeywise()))) {
                 SourceChecks.loss(
                                 sources,
-                                memory.lanes().stream()
+                                memory.shards().stream()
                                         .map(ShardRecord::history)
                                         .toList(),
                                 lost)

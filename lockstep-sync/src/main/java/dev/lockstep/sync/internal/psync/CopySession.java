@@ -24,12 +24,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * One session of a source shard's copy: from connecting to the target to the next failure.
  *
- * @param lane the number of the source shard
+ * @param shardNumber the number of the source shard
  * @param reader of single keys of the source
  * @param slots the shard's current slots; all if the source has none
  */
 record CopySession(
-        int lane,
+        int shardNumber,
         ShardArrival source,
         SourceReader reader,
         CopyContext context,
@@ -41,7 +41,7 @@ record CopySession(
         ShardProgress progress) {
 
     static CopySession open(
-            int lane,
+            int shardNumber,
             ShardArrival source,
             SourceReader reader,
             CopyContext context,
@@ -51,8 +51,9 @@ record CopySession(
             throws RetryLaterException, InterruptedException {
         TargetStore store = new TargetStore(primaries);
         ReplicaWait replicated = ReplicaWait.by(primaries, context);
-        Evictions evictions = new Evictions(primaries, new CopyNotes(store, lane));
-        return new CopySession(lane, source, reader, context, primaries, store, replicated, evictions, slots, progress);
+        Evictions evictions = new Evictions(primaries, new CopyNotes(store, shardNumber));
+        return new CopySession(
+                shardNumber, source, reader, context, primaries, store, replicated, evictions, slots, progress);
     }
 
     /** A sweep over the shard's current slots. */
@@ -61,7 +62,7 @@ record CopySession(
     }
 
     LossGuard lossGuard() {
-        return new LossGuard(context, store, lane);
+        return new LossGuard(context, store, shardNumber);
     }
 
     /** Must precede the report that the copy is live. */
@@ -73,24 +74,24 @@ record CopySession(
             // The stream comes from a replica. Without the id, the guard counts the keys of the next new history in any
             // case.
         }
-        lossGuard().arm(reader.deployment(), Map.of(lane, runId));
+        lossGuard().arm(reader.deployment(), Map.of(shardNumber, runId));
     }
 
     /** What to throw if the spool cannot be read. A lost source may have caused that, and then a retry helps. */
     OperatorNeededException unreadable(Generation generation, IOException why) throws RetryLaterException {
         source.check(generation);
-        return unusableSpool(lane, why);
+        return unusableSpool(shardNumber, why);
     }
 
-    static OperatorNeededException unusableSpool(int lane, IOException why) {
+    static OperatorNeededException unusableSpool(int shardNumber, IOException why) {
         return new OperatorNeededException(
-                "The spool of source shard " + lane + " cannot be used: " + why.getMessage()
+                "The spool of source shard " + shardNumber + " cannot be used: " + why.getMessage()
                         + ". Repair it, or remove its folder, and start again; the source is asked for what is missing",
                 why);
     }
 
     DoubtStore doubtStore() {
-        return new DoubtStore(store, replicated, context::now, lane);
+        return new DoubtStore(store, replicated, context::now, shardNumber);
     }
 
     /** Discards a snapshot that cannot be read further, since the next one may not have the problem. Returns what to throw. */
@@ -112,7 +113,7 @@ record CopySession(
         if (generation != null) {
             source.check(generation);
         }
-        evictions.turn(context.now());
-        store.turn(context.now());
+        evictions.poll(context.now());
+        store.pollCanaries(context.now());
     }
 }

@@ -53,7 +53,7 @@ final class FullCopy {
         session.evictions().begin();
         StreamStart origin = generation.origin();
         ShardRecord begun = new ShardRecord(
-                session.lane(),
+                session.shardNumber(),
                 context.newCopyId(),
                 ShardRecord.Phase.COPY,
                 origin.history(),
@@ -110,7 +110,10 @@ final class FullCopy {
         }
         if (!context.own().isNamed()) {
             context.libraries()
-                    .copied(session.lane(), seen.libraries, session.primaries().connections());
+                    .copied(
+                            session.shardNumber(),
+                            seen.libraries,
+                            session.primaries().connections());
         }
         // A replica's stream does not say which database is selected where it begins; its snapshot does.
         int database = (int) Math.max(0, copy.facts().number("repl-stream-db", 0));

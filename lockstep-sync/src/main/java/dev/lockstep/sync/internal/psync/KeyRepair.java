@@ -88,7 +88,7 @@ final class KeyRepair {
         } else if (copy.hasPassed(values.element().offset())) {
             copy.drain();
             put(copy, generation);
-        } else if (context.now() - begunAt > context.patience().toNanos()) {
+        } else if (context.now() - begunAt > context.timeout().toNanos()) {
             drop(copy, "the stream has not come as far as the source said");
         }
     }

@@ -194,7 +194,7 @@ public final class PsyncCopier implements Copier {
 
     /** Stops all shards' copies after the transactions in flight. */
     void stopAll() {
-        CopyThread.stopAll(all, context.patience());
+        CopyThread.stopAll(all, context.timeout());
         boolean interrupted = Thread.interrupted(); // the spools' file channels refuse an interrupted thread
         all.forEach(ShardCopy::release);
         if (interrupted) {

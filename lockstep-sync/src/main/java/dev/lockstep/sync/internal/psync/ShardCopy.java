@@ -111,7 +111,7 @@ final class ShardCopy extends CopyThread {
     }
 
     private SourceNodes newNodes() {
-        return new SourceNodes(access, ServerAccess.READER, context.patience());
+        return new SourceNodes(access, ServerAccess.READER, context.timeout());
     }
 
     SyncProgress.Lane progress() {

@@ -75,7 +75,7 @@ record ShardNumbers(
             }
         }
         Map<Integer, Shard> numbered = new TreeMap<>();
-        known.forEach((record, shard) -> numbered.put(record.lane(), shard));
+        known.forEach((record, shard) -> numbered.put(record.shardNumber(), shard));
         int next = 1;
         for (Shard shard : shards) {
             if (!known.containsValue(shard) && !shard.slots().isEmpty()) {
@@ -121,7 +121,7 @@ record ShardNumbers(
             List<Integer> claims = new ArrayList<>();
             for (ShardRecord record : records) {
                 if (contains(record.slots(), slot)) {
-                    claims.add(record.lane());
+                    claims.add(record.shardNumber());
                 }
             }
             Integer owner = owner(numbered, slot);

@@ -72,7 +72,7 @@ final class ShardSupervisor {
     }
 
     private boolean takesSome(Shard shard) throws InterruptedException {
-        try (SourceNodes nodes = new SourceNodes(source, ServerAccess.READER, context.patience())) {
+        try (SourceNodes nodes = new SourceNodes(source, ServerAccess.READER, context.timeout())) {
             return !nodes.view(shard.name()).slots().isAtRest();
         } catch (RetryLaterException | SlotsMovedException e) {
             LOG.debug("Source shard {} cannot be asked: {}", shard.name(), e.getMessage());
@@ -115,7 +115,7 @@ final class ShardSupervisor {
 
     /** Whether no slot has moved for a while, and each primary agrees with the topology. */
     private boolean isAtRest() throws InterruptedException {
-        try (SourceNodes nodes = new SourceNodes(source, ServerAccess.READER, context.patience())) {
+        try (SourceNodes nodes = new SourceNodes(source, ServerAccess.READER, context.timeout())) {
             for (long since = context.now(); context.now() - since < REST_NANOS; Thread.sleep(LOOK_MILLIS)) {
                 List<Shard> shards = source.shards();
                 for (Shard shard : shards) {
@@ -147,7 +147,7 @@ final class ShardSupervisor {
     void stop() {
         thread.interrupt();
         try {
-            thread.join(context.patience().toMillis());
+            thread.join(context.timeout().toMillis());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -57,7 +57,7 @@ final class SnapshotChecks {
     private boolean checkLoss(@Nullable ShardRecord stored, SnapshotKeys keys)
             throws RetryLaterException, InterruptedException {
         LossGuard guard = session.lossGuard();
-        String runId = guard.runIdWhenLive(session.lane());
+        String runId = guard.runIdWhenLive(session.shardNumber());
         boolean foundBefore = guard.hasFoundLoss();
         boolean wasLive = runId != null || (stored != null && AFTER_LIVE.contains(stored.phase()));
         if (!wasLive && !foundBefore) {
@@ -68,7 +68,7 @@ final class SnapshotChecks {
         }
         if (foundBefore || !isSameSource(stored, runId)) {
             try {
-                guard.check(session.lane(), "with a new history", suspect(keys));
+                guard.check(session.shardNumber(), "with a new history", suspect(keys));
             } catch (SourceLostDataException e) {
                 session.source()
                         .abandon(
@@ -132,7 +132,7 @@ final class SnapshotChecks {
     /** A copy that would stop at a value does so before it has replaced a key of the target. */
     private void checkValuesCross(SnapshotKeys keys) throws RetryLaterException, InterruptedException {
         BitSet slots = session.slots().get();
-        read(() -> keys.requireAllCross(
+        read(() -> keys.requireAllFit(
                 context.targetFormat(),
                 new ModuleTrial(session.primaries(), context.selection()),
                 context.losses(),

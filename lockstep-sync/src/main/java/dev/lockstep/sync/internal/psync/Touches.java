@@ -23,7 +23,7 @@ final class Touches {
 
     /** Tells the keys of the commands that {@link ReplicatedCommand} lists. Only the source can name those of the others. */
     void tell(Unit unit) {
-        if (!touched.isHeard()) {
+        if (!touched.hasListeners()) {
             return;
         }
         for (int i = 0; i < unit.count(); i++) {
@@ -40,7 +40,7 @@ final class Touches {
 
     /** Tells the keys that the source has named for a command. */
     void tell(int database, List<byte[]> keys) {
-        if (touched.isHeard()) {
+        if (touched.hasListeners()) {
             keys.forEach(key -> tell(database, key));
         }
     }

@@ -58,7 +58,7 @@ final class TransactionSender {
         this.doubts = doubts;
         this.kept = kept;
         this.diverged = diverged;
-        this.field = TargetStore.fieldBytes(record.lane());
+        this.field = TargetStore.fieldBytes(record.shardNumber());
         this.copyId = record.copyId();
     }
 

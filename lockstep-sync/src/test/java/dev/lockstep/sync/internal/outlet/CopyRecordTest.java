@@ -41,7 +41,7 @@ class CopyRecordTest {
                         .isBegun())
                 .isFalse();
         assertThat(memory.source()).isNull();
-        assertThat(memory.lanes()).hasSize(1);
+        assertThat(memory.shards()).hasSize(1);
         assertThat(memory.continues(Set.of("a".repeat(40)))).isTrue();
         assertThat(CopyRecord.of(hash(), OwnKeys.UNNAMED)).isEqualTo(CopyRecord.NOTHING);
     }

@@ -73,7 +73,7 @@ class StoredByEarlierReleasesTest {
             }
         }
         assertThat(memory.isBegun()).isTrue();
-        ShardRecord record = memory.lanes().get(0);
+        ShardRecord record = memory.shards().get(0);
         try (Spool spool = Spool.open(folder, SpoolLimits.of(1 << 20))) {
             assertThat(spool.findings()).isEmpty();
             Generation generation = Objects.requireNonNull(spool.current());
