@@ -108,7 +108,7 @@ interface Pace {
      */
     void wantMaps(Collection<NodeProbe> probes, boolean changed, long now);
 
-    /** Takes each answer of a data node; null if nobody wants them. Only for it do the polls of a failover ask for {@link NodeReport#changes}. */
+    /** Takes each answer of a data node. Null if nobody wants them: then no poll asks for {@link NodeReport#changes}. */
     default @Nullable Consumer<NodeReport> reports() {
         return null;
     }

@@ -96,7 +96,7 @@ public record Selection(
         return name != null && hasDatabase(database) && takesName(name) && !OwnKeys.has(ByteBuffer.wrap(key));
     }
 
-    /** A named copy that shares a database skips the source's own keys of other copies, since another copy into the target may use the same names. */
+    /** A named copy that shares a database skips the {@link OwnKeys} in its source: another copy may use the same names. */
     private boolean matchesPatterns(byte[] key) {
         return (own.isNamed() && !keys.isAll()) ? keys.takes(key) : keys.matchesRealName(key);
     }

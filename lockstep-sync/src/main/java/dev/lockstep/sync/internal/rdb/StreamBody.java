@@ -81,7 +81,7 @@ final class StreamBody implements Body {
         this.length = counted.length();
     }
 
-    /** The released IDs follow the last consumer, and have the layout of a consumer's IDs. A name and times before them make a new consumer. */
+    /** The released IDs follow the last consumer, in the layout of a consumer's IDs. So a name and times make them a new consumer. */
     private void giveToStandIn(StreamWalk.Released released, RdbType as) {
         losses.add(Loss.RELEASED_ENTRIES);
         edits.add(new Edit(released.countFrom(), released.countTo(), out -> out.number(released.consumers() + 1)));

@@ -92,7 +92,7 @@ public final class Spool implements AutoCloseable {
         }
     }
 
-    /** Runs a task in the background. After {@link #close} it drops the task: the next {@link #open} cleans up, or gives the generation up. */
+    /** Runs a task in the background, unless the spool is closed. The next {@link #open} then cleans up, or drops the generation. */
     private void later(Runnable task) {
         try {
             housekeeping.execute(task);
