@@ -1,6 +1,7 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.archive.BackupFolder;
+import dev.lockstep.sync.internal.archive.MomentChoice;
 import dev.lockstep.sync.internal.archive.RestorePoint;
 import dev.lockstep.sync.internal.file.Damage;
 import dev.lockstep.sync.internal.file.FileSearch;
@@ -89,10 +90,8 @@ public record FolderCheck(FileCheck files, Optional<Instant> restores) {
     private static @Nullable RestorePoint latest(BackupFolder backup, Set<String> damage, LoadReport report) {
         damage.addAll(backup.damage());
         try {
-            RestorePoint latest = backup.latest();
-            latest.warnings().stream()
-                    .filter(text -> damage.stream().noneMatch(text::contains))
-                    .forEach(report::warn);
+            RestorePoint latest = new MomentChoice(backup, false).latestForCheck();
+            latest.warnings().forEach(report::warn);
             return latest;
         } catch (OperatorNeededException e) {
             return null; // its cause is damage that the walk finds too, or there is no moment

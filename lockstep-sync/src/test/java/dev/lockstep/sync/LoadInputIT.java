@@ -83,6 +83,18 @@ class LoadInputIT {
     }
 
     @Test
+    void aValueOfAModuleThatTheTargetLacksIsRefusedBeforeAnyKeyIsLoaded() throws Exception {
+        String ofModule = "\7\1m\u0081" + "\0".repeat(8) + "\0"; // the type AAAAAAAAA, without data
+        String snapshot = "REDIS0009\0\1k\1v" + ofModule + "\u00ff" + "\0".repeat(8);
+
+        assertRefused(
+                load(target, file("dump.rdb", snapshot.getBytes(StandardCharsets.ISO_8859_1))),
+                "The key 'm'",
+                "'AAAAAAAAA' of a module",
+                "The target is unchanged");
+    }
+
+    @Test
     void aPackedValueLargerThanTheWindowIsReadTwice() throws Exception {
         byte[] noise = new byte[3 << 20];
         new Random(1).nextBytes(noise);

@@ -7,6 +7,7 @@ import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.outlet.SlotRouting;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.rdb.Conversion;
+import dev.lockstep.sync.internal.rdb.CutValue;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -14,6 +15,7 @@ import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** Finds out whether the target reads a module's type, from one value of each type. Confined to one thread. */
 public final class ModuleTrial {
@@ -33,8 +35,11 @@ public final class ModuleTrial {
         this.key = ascii(selection.own().trial());
     }
 
-    boolean hasTried(String type) {
-        return tried.contains(type);
+    /** Null unless the value has the type of a module, and that was not tried yet. */
+    @Nullable
+    String untriedType(CutValue value) throws IOException, InterruptedException {
+        String type = value.moduleType();
+        return type == null || tried.contains(type) ? null : type;
     }
 
     /**

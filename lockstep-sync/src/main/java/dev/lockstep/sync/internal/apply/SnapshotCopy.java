@@ -75,6 +75,7 @@ public final class SnapshotCopy {
     private final Set<Loss> losses;
     private final Consumer<String> leftOut;
     private final LargeValues large;
+    private @Nullable ModuleTrial modules;
     /** The writer that was used last. */
     private @Nullable SnapshotWriter latest;
 
@@ -120,9 +121,10 @@ public final class SnapshotCopy {
         fieldTimes = ofFields;
     }
 
-    /** Makes {@link #run} take all its decisions, and send no key. */
+    /** Makes {@link #run} take all its decisions, and try the types of modules, but store no key. */
     public void rehearse(Rehearsal instead) {
         rehearsal = instead;
+        modules = new ModuleTrial(route, selection);
     }
 
     /** Whether a hash field has got a time with {@link FieldGrace}. */
@@ -204,6 +206,9 @@ public final class SnapshotCopy {
         long expireAt = splitter.expireAt() < 0 ? -1 : graced(key, splitter.expireAt());
         SnapshotWriter writer = writer(route.of(slot));
         CutValue value = splitter.value();
+        if (modules != null && modules.untriedType(value) != null) {
+            SnapshotKeys.tryModule(splitter, SnapshotKeys.conversion(splitter, target, losses), modules);
+        }
         ProvisionalTimes graces = FieldGrace.concerns(value.type()) ? fieldTimes : null;
         Rehearsal instead = rehearsal;
         if (graces == null

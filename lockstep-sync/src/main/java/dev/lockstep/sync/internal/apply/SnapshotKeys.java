@@ -83,47 +83,34 @@ public final class SnapshotKeys {
             throws IOException, InterruptedException, RetryLaterException {
         RdbSplitter first = walk();
         first.next();
-        if (Gap.between(first.facts().format(), target).mayRefuse(allowed)) {
-            requireCrossing(target, modules, allowed, copied, true);
+        if (!Gap.between(first.facts().format(), target).mayRefuse(allowed)) {
+            return;
         }
-    }
-
-    /** As {@link #requireAllFit}, but always reads the whole snapshot, and so finds every module that the target lacks. It leaves out libraries. */
-    public void requireEachFits(
-            RdbFormat target, ModuleTrial modules, Set<Loss> allowed, BiPredicate<Integer, byte[]> copied)
-            throws IOException, InterruptedException, RetryLaterException {
-        requireCrossing(target, modules, allowed, copied, false);
-    }
-
-    private void requireCrossing(
-            RdbFormat target,
-            ModuleTrial modules,
-            Set<Loss> allowed,
-            BiPredicate<Integer, byte[]> copied,
-            boolean withLibraries)
-            throws IOException, InterruptedException, RetryLaterException {
         RdbSplitter keys = walk();
         for (RdbSplitter.Item item = keys.next(); item != RdbSplitter.Item.END; item = keys.next()) {
             RestoreStamp stamp = RestoreStamp.of(keys.value().type(), target);
-            String module = keys.value().moduleType();
-            String untried = module == null || modules.hasTried(module) ? null : module;
-            if (untried == null && !keys.value().mayBeRefused(stamp)) {
+            if (modules.untriedType(keys.value()) == null && !keys.value().mayBeRefused(stamp)) {
                 continue;
             }
             if (item == RdbSplitter.Item.FUNCTION) {
-                if (withLibraries) {
-                    throw DumpPayload.librariesRefused(stamp);
-                }
-            } else if (!isOwn(keys.db(), keys.key()) && copied.test(keys.db(), copy(keys.key()))) {
-                try {
-                    Conversion value = keys.value().conversion(target, allowed);
-                    if (untried != null) {
-                        modules.run(untried, value);
-                    }
-                } catch (OperatorNeededException e) {
-                    throw named(keys.db(), copy(keys.key()), e);
-                }
+                throw DumpPayload.librariesRefused(stamp);
             }
+            if (!isOwn(keys.db(), keys.key()) && copied.test(keys.db(), copy(keys.key()))) {
+                tryModule(keys, conversion(keys, target, allowed), modules);
+            }
+        }
+    }
+
+    /** Lets the target read the current value, if that has a module's type which was not tried yet. A refusal names the key. */
+    static void tryModule(RdbSplitter at, Conversion value, ModuleTrial modules)
+            throws IOException, InterruptedException, RetryLaterException {
+        String type = modules.untriedType(at.value());
+        try {
+            if (type != null) {
+                modules.run(type, value);
+            }
+        } catch (OperatorNeededException e) {
+            throw named(at.db(), copy(at.key()), e);
         }
     }
 

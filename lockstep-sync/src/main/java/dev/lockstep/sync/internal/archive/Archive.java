@@ -28,6 +28,7 @@ public final class Archive implements AutoCloseable {
     private Serial last;
     private FolderHead head;
     private int spools;
+    private volatile BackupFolder lastRead;
 
     /**
      * What a backup is made of.
@@ -68,6 +69,7 @@ public final class Archive implements AutoCloseable {
         if (before != null) {
             renameOpenMoments(before);
         }
+        this.lastRead = before != null ? before : BackupFolder.open(folder);
     }
 
     /**
@@ -99,6 +101,7 @@ public final class Archive implements AutoCloseable {
         }
     }
 
+    /** Precedes the lock, so that nothing is written into the folder of another source. Under the lock the folder is read anew. */
     private static void requireSame(Path folder, Source source) throws IOException {
         FolderHead head = FolderHead.read(folder);
         if (!head.deployment().equals(source.deployment)
@@ -170,6 +173,18 @@ public final class Archive implements AutoCloseable {
 
     public Path folder() {
         return folder;
+    }
+
+    /** The folder as it is now. All threads share what they have read of its files of moments. */
+    public BackupFolder read() {
+        BackupFolder now = lastRead.reopen();
+        lastRead = now;
+        return now;
+    }
+
+    /** What {@link #read} returned last, or else the folder as this process found it. */
+    public BackupFolder lastRead() {
+        return lastRead;
     }
 
     /** Names this process. It comes after all names that the folder had, and before all new ones. */

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.archive;
 
+import dev.lockstep.sync.BackupState.Gap;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Position;
@@ -32,15 +33,6 @@ import org.jspecify.annotations.Nullable;
  * files, but not their checksums. Every method throws {@link OperatorNeededException} if the folder cannot be read. Immutable.
  */
 public final class BackupFolder {
-    /** The writes of a moment usually arrive within a second. */
-    public static final Duration LONGEST_DELAY = Duration.ofSeconds(30);
-
-    /** The moment of a full second is at most so long before it. */
-    public static final Duration BEFORE_A_SECOND = Duration.ofMillis(100);
-
-    /** A time without a sound moment. It begins at one. */
-    public record Gap(Instant from, Instant to, String why) {}
-
     /**
      * Sound moments by the clock without a gap, until each shard has a new snapshot.
      *
@@ -221,7 +213,7 @@ public final class BackupFolder {
         }
         Instant asked = lastAsked();
         latestTime()
-                .filter(latest -> asked.isAfter(latest.plus(LONGEST_DELAY)))
+                .filter(latest -> asked.isAfter(latest.plus(MomentLimits.LONGEST_DELAY)))
                 .ifPresent(latest -> gaps.add(new Gap(latest, asked, Timeline.NO_DATA)));
         return gaps;
     }

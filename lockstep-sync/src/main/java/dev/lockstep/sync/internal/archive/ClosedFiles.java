@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.archive;
 
+import dev.lockstep.sync.internal.file.DataFile;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
@@ -76,10 +77,8 @@ public final class ClosedFiles {
      * @param open the files of moments from this one on may grow
      */
     public void turn(BackupFolder backup, Serial open) throws IOException, InterruptedException {
-        List<RunFile> data = new ArrayList<>();
-        for (Run run : backup.runs()) {
-            data.addAll(run.wholeFiles());
-        }
+        List<RunFile> data =
+                backup.runs().stream().flatMap(run -> run.wholeFiles().stream()).toList();
         for (RunFile file : data) {
             if (packs && Files.exists(file.plain())) {
                 pack(file.plain());
@@ -139,11 +138,6 @@ public final class ClosedFiles {
                 CheckedText.write(copy, index.lines());
             }
             hand(copy, version);
-        } catch (IOException e) {
-            if (needsCopy || Files.exists(copy)) {
-                throw e;
-            }
-            return; // this backup has just replaced the index of format 1
         } finally {
             if (needsCopy) {
                 Files.deleteIfExists(copy);
@@ -157,7 +151,7 @@ public final class ClosedFiles {
     }
 
     private static void pack(Path plain) throws IOException {
-        Path draft = PrivateFiles.draft(PrivateFiles.packed(plain));
+        Path draft = PrivateFiles.draft(DataFile.packed(plain));
         try {
             try (FileChannel to = PrivateFiles.create(draft);
                     GZIPOutputStream out = new GZIPOutputStream(Channels.newOutputStream(to), 1 << 16) {
@@ -169,7 +163,7 @@ public final class ClosedFiles {
                 out.finish();
                 to.force(true);
             }
-            PrivateFiles.rename(draft, PrivateFiles.packed(plain));
+            PrivateFiles.rename(draft, DataFile.packed(plain));
             Files.delete(plain);
         } finally {
             Files.deleteIfExists(draft);

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.archive;
 
+import dev.lockstep.sync.internal.file.DataFile;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -15,7 +16,9 @@ import org.jspecify.annotations.Nullable;
 final class IncrementScan {
     /* A unit is a command or a transaction, with any SELECT before it. It advances the offset by its length. Where the file differs
      * from the stream, because something was left out or rewritten, a line before the unit gives the offset of the unit's end. Lines
-     * that begin with '#' have no length. */
+     * that begin with '#' have no length.
+     *
+     * CommandStream cannot do this: it skips those lines, and holds each unit on the heap. A look at a folder must not need that room. */
 
     static final String OFFSET = "#OFFSET:";
 
@@ -45,7 +48,7 @@ final class IncrementScan {
     /** @param written how many bytes of the file count */
     static Result upTo(RunFile file, long written, long offset) throws IOException {
         IncrementScan scan = null;
-        try (InputStream in = PrivateFiles.read(file.plain())) {
+        try (InputStream in = DataFile.stream(file.plain())) {
             scan = new IncrementScan(file, in);
             scan.find(written, offset);
             return new Result(scan.sound, scan.end, null);

@@ -72,6 +72,15 @@ public final class MomentChoice {
 
     /** The latest moment. It is refused if damage may hide a later one. */
     public RestorePoint latest() {
+        return latest(true);
+    }
+
+    /** As {@link #latest}, for a caller that reports all damage itself, and needs no warning of it. */
+    public RestorePoint latestForCheck() {
+        return latest(false);
+    }
+
+    private RestorePoint latest(boolean warnsOfDamage) {
         return choose(Instant.MAX, () -> {
             Timeline.Stretch last = timeline.latest().orElseThrow(() -> lacking("has no moment yet", null, List.of()));
             Instant time = last.last().time();
@@ -81,7 +90,7 @@ public final class MomentChoice {
             }
             List<String> warnings = new ArrayList<>();
             Instant written = lastWritten(last);
-            if (written.isAfter(time.plus(Timeline.LONGEST_STEP))) {
+            if (written.isAfter(time.plus(MomentLimits.GAP_WHEN_READING))) {
                 if (salvages) {
                     throw new Lacking("");
                 }
@@ -91,7 +100,7 @@ public final class MomentChoice {
             if (backup.files().wasCopiedEarly) {
                 warnings.add("This folder was copied while its backup ran. The copy reaches up to " + time);
             }
-            if (!backup.damage().isEmpty()) {
+            if (warnsOfDamage && !backup.damage().isEmpty()) {
                 warnings.add("The backup has damage that this moment does not need: "
                         + backup.damage().get(0));
             }
@@ -108,7 +117,7 @@ public final class MomentChoice {
                                 .filter(run -> last.runs().contains(run) || isLater(run.shard(), run.serial(), last))
                                 .filter(run -> !run.index().isOfFormat1())
                                 .map(Run::writtenAt)
-                                .filter(time -> time.isAfter(last.last().time().plus(BackupFolder.LONGEST_DELAY))))
+                                .filter(time -> time.isAfter(last.last().time().plus(MomentLimits.LONGEST_DELAY))))
                 .max(Comparator.naturalOrder())
                 .orElseThrow();
     }
@@ -166,7 +175,7 @@ public final class MomentChoice {
 
     /**
      * The latest moment that is not after a time. A time in a gap, before the first moment or after the last one is refused, and so
-     * is a second whose moment came too late.
+     * is a second whose moment came too late. {@link MomentLimits} explains both.
      *
      * @param occurrence which one is meant if the time came several times, from 1; 0 to refuse such a time
      */
@@ -209,7 +218,7 @@ public final class MomentChoice {
             Found chosen = one(found, time.toString(), occurrence);
             if (chosen.moment
                     .time()
-                    .isBefore(time.truncatedTo(ChronoUnit.SECONDS).minus(BackupFolder.BEFORE_A_SECOND))) {
+                    .isBefore(time.truncatedTo(ChronoUnit.SECONDS).minus(MomentLimits.BEFORE_A_SECOND))) {
                 throw lacking(
                         "has no moment at " + time + ", because the moment of that second came too late", time, near);
             }

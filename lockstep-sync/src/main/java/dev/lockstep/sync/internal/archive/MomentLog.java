@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
@@ -18,7 +17,6 @@ public final class MomentLog {
     public static final String AUTO = "auto";
 
     private static final long MOST_BYTES = 4 << 20;
-    private static final Duration MISSED = Duration.ofMillis(1_900);
 
     private final Archive archive;
     private @Nullable String gap = "the backup was not running";
@@ -42,7 +40,7 @@ public final class MomentLog {
         RecordedMoment before = last;
         if (before != null && !moment.time().isAfter(before.time())) {
             miss("the clock was set back");
-        } else if (before != null && moment.time().isAfter(before.time().plus(MISSED))) {
+        } else if (before != null && moment.time().isAfter(before.time().plus(MomentLimits.GAP_WHEN_WRITING))) {
             miss("the backup or the source was too busy");
         }
         try {

@@ -3,9 +3,7 @@ package dev.lockstep.sync.internal.archive;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.internal.FolderLock;
-import java.io.BufferedInputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
@@ -27,7 +25,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
-import java.util.zip.GZIPInputStream;
 
 /** Makes files and folders that only their owner reads, and that outlast a crash of the machine. */
 final class PrivateFiles {
@@ -170,25 +167,6 @@ final class PrivateFiles {
     static void delete(Path folder) throws IOException {
         if (Files.exists(folder)) {
             Spool.remove(folder);
-        }
-    }
-
-    static Path packed(Path file) {
-        return file.resolveSibling(file.getFileName() + ".gz");
-    }
-
-    /** Reads a file, or the packed one that has taken its place. */
-    static InputStream read(Path file) throws IOException {
-        try {
-            return new BufferedInputStream(Files.newInputStream(file), 1 << 16);
-        } catch (NoSuchFileException e) {
-            InputStream packed = Files.newInputStream(packed(file));
-            try {
-                return new BufferedInputStream(new GZIPInputStream(packed, 1 << 16), 1 << 16);
-            } catch (IOException noGzip) {
-                packed.close();
-                throw noGzip;
-            }
         }
     }
 

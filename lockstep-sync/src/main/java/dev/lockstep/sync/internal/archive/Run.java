@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.archive;
 
+import dev.lockstep.sync.internal.file.DataFile;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
@@ -25,6 +26,9 @@ public final class Run {
     private final boolean isNewest;
     /** Those of the index, but a copy of a running backup may end earlier, with one that was still open. */
     private final List<RunFile> files = new ArrayList<>();
+
+    private final List<RunFile> wholeFiles = new ArrayList<>();
+
     /** Up to where the files should hold the stream. */
     private final EndMark end;
     /** Up to where they do, as far as that is known; null without the snapshot. */
@@ -44,12 +48,15 @@ public final class Run {
         String found = null;
         RunFile damaged = null;
         for (RunFile file : index.files()) {
-            String wrong = file.isClosed() && found == null ? file.damage() : null;
-            if (wrong != null && wasCopiedEarly(file)) {
+            String wrong = file.isClosed() ? file.damage() : null;
+            if (found == null && wrong != null && wasCopiedEarly(file)) {
                 files.add(file.reopened());
                 break;
             }
             files.add(file);
+            if (file.isClosed() && wrong == null) {
+                wholeFiles.add(file);
+            }
             if (found == null && (wrong != null || spoiled.contains(file.plain()))) {
                 found = wrong != null ? wrong : file.onDisk() + " is damaged";
                 damaged = file;
@@ -77,7 +84,7 @@ public final class Run {
 
     private boolean wasCopiedEarly(RunFile file) throws IOException {
         return file.hasMarks()
-                && Files.notExists(PrivateFiles.packed(file.plain()))
+                && Files.notExists(DataFile.packed(file.plain()))
                 && PrivateFiles.wasCopiedEarly(
                         file.plain(),
                         index.files().get(file.number() - 1).closedAt().time(),
@@ -151,14 +158,8 @@ public final class Run {
     }
 
     /** The closed files that are there with their sizes, also those after a damaged one. */
-    List<RunFile> wholeFiles() throws IOException {
-        List<RunFile> whole = new ArrayList<>();
-        for (RunFile file : files) {
-            if (file.isClosed() && (damage == null || file.damage() == null)) {
-                whole.add(file);
-            }
-        }
-        return whole;
+    List<RunFile> wholeFiles() {
+        return wholeFiles;
     }
 
     /** The first closed file that is missing or has another size; null if there is none. */

@@ -83,7 +83,7 @@ record RunFile(Path plain, int number, long start, @Nullable EndMark end, String
         if (seen >= 0) {
             return seen == size ? null : plain + " has " + seen + " bytes instead of " + size;
         }
-        Path packed = PrivateFiles.packed(plain);
+        Path packed = DataFile.packed(plain);
         try (FileChannel file = FileChannel.open(packed)) {
             ByteBuffer last = ByteBuffer.allocate(4).order(ByteOrder.LITTLE_ENDIAN); // gzip ends with the unpacked size
             boolean fits = file.size() > 4 && file.read(last, file.size() - 4) == 4 && last.getInt(0) == (int) size;
@@ -98,7 +98,7 @@ record RunFile(Path plain, int number, long start, @Nullable EndMark end, String
         if (part.sha256() == null || part.path().getFileName().toString().matches("[^-]*\\.aof")) {
             return false;
         }
-        try (DataFile file = DataFile.open(DataFile.orPacked(part.path()))) {
+        try (DataFile file = DataFile.openOrPacked(part.path())) {
             return !file.sha256().equals(part.sha256());
         } catch (IOException e) {
             return true;

@@ -100,7 +100,7 @@ public final class RunWriter implements AutoCloseable {
         RunFile own = RunFile.open(folder, former.number(), former.start(), session);
         Path draft = PrivateFiles.draft(own.plain());
         try (FileChannel to = PrivateFiles.create(draft);
-                InputStream from = PrivateFiles.read(former.plain())) {
+                InputStream from = DataFile.stream(former.plain())) {
             while (bytes < end.bytes()) {
                 byte[] chunk = from.readNBytes((int) Math.min(CHUNK, end.bytes() - bytes));
                 if (chunk.length == 0) {

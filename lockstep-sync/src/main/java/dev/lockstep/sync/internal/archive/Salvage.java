@@ -56,7 +56,7 @@ final class Salvage {
             }
             lacking.andNot(owned);
             // Slots may have come to it since its last moment.
-            boolean ranOn = piece.time.isAfter(piece.seenAt.plus(Timeline.LONGEST_STEP));
+            boolean ranOn = piece.time.isAfter(piece.seenAt.plus(MomentLimits.GAP_WHEN_READING));
             BitSet others = ranOn ? SlotSets.all() : SlotRange.toSet(known.importing());
             others.andNot(owned);
             shards.add(RestorePoint.Shard.of(

@@ -3,7 +3,6 @@ package dev.lockstep.sync.internal.archive;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -16,9 +15,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Joins moments and runs: which moments are sound, which runs they need, and where moments are missing. Immutable. */
 final class Timeline {
-
-    /** Moments that are further apart than this have a gap between them. */
-    static final Duration LONGEST_STEP = Duration.ofSeconds(5);
 
     static final String NO_DATA = "the backup lacks the writes of a shard";
 
@@ -98,7 +94,7 @@ final class Timeline {
         String gap = null;
         if (!stretches.isEmpty()) {
             Instant before = stretches.get(stretches.size() - 1).last.time();
-            boolean isFar = first.time().isAfter(before.plus(LONGEST_STEP));
+            boolean isFar = first.time().isAfter(before.plus(MomentLimits.GAP_WHEN_READING));
             gap = missing == null && isFar ? "the backup has no moment of that time" : missing;
         }
         stretches.add(new Stretch(file, first, last, needed, gap));
@@ -155,7 +151,7 @@ final class Timeline {
     }
 
     private static boolean isJustAfter(RecordedMoment later, RecordedMoment earlier) {
-        return later.time().isBefore(earlier.time().plus(LONGEST_STEP))
+        return later.time().isBefore(earlier.time().plus(MomentLimits.GAP_WHEN_READING))
                 && later.histories().equals(earlier.histories())
                 && IntStream.range(0, later.shards().size())
                         .allMatch(i -> later.positions().get(i).offset()

@@ -43,6 +43,12 @@ public final class BackupSource implements AutoCloseable {
         return source.shards();
     }
 
+    private List<NodeAddress> nodesToReplicate() {
+        return shards().stream()
+                .flatMap(shard -> Shards.nodeToReplicate(shard).stream())
+                .toList();
+    }
+
     MomentSource moments(Clock clock) {
         return new MomentSource(source, clock);
     }
@@ -53,8 +59,7 @@ public final class BackupSource implements AutoCloseable {
 
     TrueNames names() {
         return new TrueNames(name -> {
-            NodeAddress node = shards().stream()
-                    .flatMap(shard -> Shards.nodeToReplicate(shard).stream())
+            NodeAddress node = nodesToReplicate().stream()
                     .findFirst()
                     .orElseThrow(() -> new RetryLaterException("no node answers"));
             try (ServerConnection probe = source.probe(node)) {
@@ -65,9 +70,7 @@ public final class BackupSource implements AutoCloseable {
 
     /** Checks that a backup can read the source without harming it, and takes the folder. */
     public Archive open(Path folder, Instant now) throws IOException, RetryLaterException, InterruptedException {
-        List<NodeAddress> nodes = shards().stream()
-                .flatMap(shard -> Shards.nodeToReplicate(shard).stream())
-                .toList();
+        List<NodeAddress> nodes = nodesToReplicate();
         PsyncOffer offer = PsyncOffer.of(source, nodes, new PsyncName(options.psyncCommand));
         if (offer.verdict() == PsyncOffer.Verdict.REFUSED) {
             throw new SyncException(

@@ -4,6 +4,7 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.archive.Archive;
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.ClosedFiles;
+import dev.lockstep.sync.internal.archive.MomentLimits;
 import dev.lockstep.sync.internal.archive.MomentLog;
 import dev.lockstep.sync.internal.archive.RecordedMoment;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
@@ -12,10 +13,7 @@ import java.io.IOException;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /** One run of a {@code Backup}: it takes the moments, looks after the recorders, and tidies the folder, each on its own thread. */
 public final class BackupSupervisor {
@@ -34,11 +32,10 @@ public final class BackupSupervisor {
     private final FileRotation closing;
     private final Tidying tidying;
     private final ClosedFiles closed;
-    private final Set<String> reportedDamage = new HashSet<>();
-    private BackupFolder backup;
-    private Instant reportedGap;
+    private final SoundnessReport report;
+
+    /** When a recorder was last seen to wait for a snapshot, or to need a new one. */
     private Instant unsettledAt;
-    private boolean sound;
 
     public BackupSupervisor(BackupSource source, Archive archive, BackupOptions options, Clock clock)
             throws IOException {
@@ -48,11 +45,11 @@ public final class BackupSupervisor {
         this.clock = clock;
         this.warnings = new BackupWarnings(options.listener::warning);
         this.began = clock.instant();
-        this.reportedGap = began;
+        this.report = new SoundnessReport(options.listener::event, this::warn, began);
         this.unsettledAt = began;
-        this.backup = BackupFolder.open(archive.folder());
+
         this.log = new MomentLog(archive);
-        this.incidents = new Incidents(backup);
+        this.incidents = new Incidents(archive.lastRead());
         Recorder.Context context = new Recorder.Context(
                 archive, options.every, clock, incidents, source.names(), options.listener::event, this::warn);
         this.recorders = new Recorders(context, source.streams(clock));
@@ -63,7 +60,8 @@ public final class BackupSupervisor {
     }
 
     public void backUp(boolean once) throws IOException, InterruptedException {
-        backup.latestTime()
+        archive.lastRead()
+                .latestTime()
                 .filter(time -> time.isAfter(began.plusSeconds(1)))
                 .ifPresent(
                         time -> options.listener.warning(
@@ -74,7 +72,8 @@ public final class BackupSupervisor {
         try {
             moments.start();
             for (long since = clock.millis(); !(turn() && once); since = clock.millis()) {
-                if (tidy.getState() == Thread.State.NEW) { // only now are the runs known that it must spare
+                // Tidying must know the runs to spare, and must not upload an index that is being replaced.
+                if (tidy.getState() == Thread.State.NEW && !recorders.areResuming()) {
                     tidy.start();
                 }
                 if (!moments.isAlive() || tidy.getState() == Thread.State.TERMINATED || recorders.hasOneDied()) {
@@ -104,7 +103,7 @@ public final class BackupSupervisor {
     /** Puts the last moments on the disk, and hands the last files on. */
     private void end() throws IOException, InterruptedException {
         log.close();
-        backup = backup.reopen();
+        BackupFolder backup = archive.read();
         backup.force(); // a recorder that has failed has not closed its increment
         incidents.name(backup, archive.folder(), Instant.MAX, options.listener::warning);
         tidying.spare(recorders.runs(), backup.latestOf(archive.session()).isEmpty());
@@ -118,8 +117,9 @@ public final class BackupSupervisor {
 
     /** Returns whether the folder has a sound moment of this process, later than the snapshots that were due at its start. */
     private boolean turn() throws InterruptedException {
+        BackupFolder backup;
         try {
-            backup = backup.reopen();
+            backup = archive.read();
         } catch (OperatorNeededException e) {
             warn(String.valueOf(e.getMessage()));
             return false;
@@ -127,7 +127,17 @@ public final class BackupSupervisor {
         recorders.turn(source.shards(), backup);
         Instant now = clock.instant();
         Instant latest = backup.latestOf(archive.session()).orElse(null);
-        report(latest, now);
+        report.update(backup, latest, unsettledAt, now);
+        writeMoments(backup, now);
+        boolean awaitsFirstMoment =
+                latest == null && began.plus(MomentLimits.LONGEST_DELAY).isAfter(now);
+        tidying.spare(recorders.runs(), incidents.hasUnnamed() || awaitsFirstMoment);
+        unsettledAt = recorders.areSettled() && !unsettledAt.isAfter(now) ? unsettledAt : now;
+        return latest != null && latest.isAfter(unsettledAt);
+    }
+
+    /** Closes the file of moments if that is due, and names the moments before incidents. */
+    private void writeMoments(BackupFolder backup, Instant now) throws InterruptedException {
         try {
             closing.turn(backup, now);
             incidents.name(backup, archive.folder(), now, options.listener::warning);
@@ -136,37 +146,6 @@ public final class BackupSupervisor {
                 throw new InterruptedException();
             }
             warn("The moments of the backup cannot be written: " + e.getMessage());
-        }
-        tidying.spare(
-                recorders.runs(),
-                incidents.hasUnnamed()
-                        || (latest == null
-                                && began.plus(BackupFolder.LONGEST_DELAY).isAfter(now)));
-        unsettledAt = recorders.areSettled() && !unsettledAt.isAfter(now) ? unsettledAt : now;
-        return latest != null && latest.isAfter(unsettledAt);
-    }
-
-    private void report(@Nullable Instant latest, Instant now) {
-        boolean isSound =
-                latest != null && latest.plus(BackupFolder.LONGEST_DELAY).isAfter(now);
-        if (isSound && !sound) {
-            options.listener.event("The backup is sound up to " + latest + ", and follows the source");
-        } else if (!isSound
-                && (latest != null
-                        || unsettledAt.plus(BackupFolder.LONGEST_DELAY).isBefore(now))) {
-            warn("The backup has had no sound moment since " + (latest != null ? latest : "its start"));
-        }
-        sound = isSound;
-        for (String damage : backup.damage()) {
-            if (reportedDamage.add(damage)) {
-                warn(damage + ". The moments that need it cannot be restored");
-            }
-        }
-        for (BackupFolder.Gap gap : backup.gaps()) {
-            if (latest != null && gap.to().isAfter(reportedGap) && !gap.to().isAfter(latest)) {
-                reportedGap = gap.to();
-                warn("The backup has a gap from " + gap.from() + " to " + gap.to() + ", because " + gap.why());
-            }
         }
     }
 
@@ -212,7 +191,6 @@ public final class BackupSupervisor {
 
     private void keepTidying() {
         try {
-            Thread.sleep(SECOND); // the recorders first give the runs that they continue new indexes
             while (true) {
                 long since = clock.millis();
                 rest(tryTo(() -> tidying.turn(closed)) ? 2 * SECOND : 15 * SECOND, since);

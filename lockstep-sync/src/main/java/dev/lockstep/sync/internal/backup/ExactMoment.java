@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.backup;
 
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.archive.BackupFolder;
+import dev.lockstep.sync.internal.archive.MomentLimits;
 import dev.lockstep.sync.internal.archive.MomentLog;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
@@ -21,7 +22,7 @@ public final class ExactMoment {
     public static void add(BackupSource source, Path folder, String name, Clock clock)
             throws IOException, RetryLaterException, InterruptedException {
         BackupFolder backup = BackupFolder.open(folder);
-        long patience = BackupFolder.LONGEST_DELAY.toSeconds();
+        long patience = MomentLimits.LONGEST_DELAY.toSeconds();
         if (backup.latestTime()
                 .filter(time -> Duration.between(time, clock.instant()).abs().toSeconds() < patience)
                 .isEmpty()) {

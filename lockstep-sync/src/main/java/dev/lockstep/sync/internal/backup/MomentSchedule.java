@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.backup;
 
-import dev.lockstep.sync.internal.archive.BackupFolder;
+import dev.lockstep.sync.internal.archive.MomentLimits;
 import java.util.Arrays;
 
 /** Decides when to ask for a moment, so that all answers arrive just before a full second. Confined to one thread. */
@@ -8,7 +8,7 @@ final class MomentSchedule {
 
     private static final long SECOND = 1_000;
     /** As early as a restore accepts the moment, which leaves the most time for a busy machine. */
-    private static final long LEAD = BackupFolder.BEFORE_A_SECOND.toMillis() - 10;
+    private static final long LEAD = MomentLimits.BEFORE_A_SECOND.toMillis() - 10;
 
     private final long[] latest = new long[5];
     private int next;

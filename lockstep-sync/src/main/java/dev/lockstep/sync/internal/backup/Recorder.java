@@ -70,6 +70,7 @@ public final class Recorder {
     private final BiFunction<Spool, SourceListener, PsyncSource> connect;
     private final Thread thread = new Thread(this::keepRecording, "lockstep-recorder");
     private volatile @Nullable Path run;
+    private volatile boolean resuming;
     private volatile boolean stopped;
     private volatile boolean due;
     private volatile boolean streams;
@@ -88,6 +89,7 @@ public final class Recorder {
         this.context = context;
         this.shard = shard;
         this.run = run;
+        this.resuming = run != null;
         this.connect = connect;
         thread.setDaemon(true);
     }
@@ -122,6 +124,11 @@ public final class Recorder {
         return end >= 0 && !due;
     }
 
+    /** Whether its first attempt to continue a run may still replace that run's index. */
+    boolean isResuming() {
+        return resuming;
+    }
+
     /** Whether an error has ended its thread. */
     boolean hasDied() {
         return !stopped && !thread.isAlive();
@@ -141,9 +148,11 @@ public final class Recorder {
                 } catch (OutOfMemoryError e) {
                     // The same command would come again. A snapshot passes it, and needs no room for its values.
                     run = null;
+                    resuming = false;
                     warn("takes a new snapshot, because a command does not fit into the heap. Raise -Xmx");
                     Thread.sleep(pauseAfterSnapshot.toMillis());
                 } catch (IOException | RetryLaterException | RuntimeException e) {
+                    resuming = false; // on a full disk it can resume only after old runs are deleted
                     if (!stopped) {
                         warn(
                                 e instanceof IOException
@@ -183,6 +192,7 @@ public final class Recorder {
                 source.start();
             } else {
                 try (RunWriter writer = RunWriter.resume(former, context.archive.session())) {
+                    resuming = false;
                     Generation generation = spool.beginStream(writer.end());
                     source.start();
                     follow(writer, generation, spool, source);

@@ -134,6 +134,11 @@ public final class Recorders {
                 .allMatch(lane -> lane.renewed || (lane.next == null && lane.current.isSettled()));
     }
 
+    /** Whether one of them may still replace the index of the run that it continues. */
+    boolean areResuming() {
+        return lanes.values().stream().flatMap(Lane::recorders).anyMatch(Recorder::isResuming);
+    }
+
     /** Each closes its increment within a second. */
     void closeIncrements() {
         lanes.values().stream().flatMap(Lane::recorders).forEach(Recorder::closeIncrement);

@@ -88,8 +88,7 @@ public final class Tidying {
         private final Serial open = log.open();
         private final Set<Path> spared = written;
         private final boolean may = mayDelete;
-        private final BackupFolder backup =
-                last == null ? BackupFolder.open(context.archive().folder()) : last.reopen();
+        private final BackupFolder backup = context.archive().read();
 
         Look() {
             last = backup;

@@ -4,10 +4,12 @@ import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.StreamBytes;
 import dev.lockstep.sync.internal.rdb.SnapshotBytes;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import java.io.BufferedInputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
@@ -22,6 +24,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.ZipException;
+import org.jspecify.annotations.Nullable;
 
 /** The bytes of a file, unpacked if gzip has packed them. It needs no right to write, and no room on a disk. Thread-safe. */
 public final class DataFile implements SnapshotBytes, StreamBytes, AutoCloseable {
@@ -35,6 +38,11 @@ public final class DataFile implements SnapshotBytes, StreamBytes, AutoCloseable
     private final FileChannel channel;
     private final boolean packed;
     private final List<Cursor> cursors = new ArrayList<>();
+
+    /** Null unless it hashes what is read. */
+    private @Nullable MessageDigest hash;
+
+    private long hashedBytes;
 
     private DataFile(Path path, FileChannel channel) throws IOException {
         this.path = path;
@@ -54,10 +62,35 @@ public final class DataFile implements SnapshotBytes, StreamBytes, AutoCloseable
         }
     }
 
+    /** Opens the file of this name, or else its packed form. A backup may be packing the file meanwhile. */
+    public static DataFile openOrPacked(Path path) throws IOException {
+        try {
+            return open(path);
+        } catch (NoSuchFileException e) {
+            return open(orPacked(path));
+        }
+    }
+
+    /** As {@link #openOrPacked}, for one reading from the beginning. */
+    public static InputStream stream(Path path) throws IOException {
+        DataFile file = openOrPacked(path);
+        try {
+            InputStream stored = Channels.newInputStream(file.channel);
+            return new BufferedInputStream(file.packed ? new GZIPInputStream(stored, CHUNK) : stored, CHUNK);
+        } catch (IOException e) {
+            file.close();
+            throw e;
+        }
+    }
+
+    /** The name that a file gets when it is packed. */
+    public static Path packed(Path path) {
+        return path.resolveSibling(path.getFileName() + ".gz");
+    }
+
     /** The file of this name, or else its packed form if there is one. */
     public static Path orPacked(Path path) {
-        Path packed = path.resolveSibling(path.getFileName() + ".gz");
-        return !Files.exists(path) && Files.exists(packed) ? packed : path;
+        return !Files.exists(path) && Files.exists(packed(path)) ? packed(path) : path;
     }
 
     /** The failure for a file or folder that the system does not let this process read. */
@@ -95,6 +128,16 @@ public final class DataFile implements SnapshotBytes, StreamBytes, AutoCloseable
     /** @throws ZipException if the packed bytes are cut short or damaged; all before that place can be read */
     @Override
     public synchronized int read(long position, ByteBuffer into) throws IOException {
+        int read = readUnpacked(position, into);
+        long unhashed = position + read - hashedBytes;
+        if (hash != null && position <= hashedBytes && unhashed > 0) {
+            hash.update(into.slice(into.position() - (int) unhashed, (int) unhashed));
+            hashedBytes += unhashed;
+        }
+        return read;
+    }
+
+    private int readUnpacked(long position, ByteBuffer into) throws IOException {
         if (!packed) {
             return channel.read(into, position);
         }
@@ -123,14 +166,24 @@ public final class DataFile implements SnapshotBytes, StreamBytes, AutoCloseable
         return Arrays.copyOf(bytes.array(), bytes.position());
     }
 
-    /** The hash of its unpacked bytes, as {@code sha256sum} prints it. */
-    public String sha256() throws IOException {
-        MessageDigest hash = newSha256();
-        ByteBuffer chunk = ByteBuffer.allocate(CHUNK);
-        for (long at = 0; read(at, chunk.clear()) >= 0; at += chunk.limit()) {
-            hash.update(chunk.flip());
+    /** Hashes the bytes that are read from now on, so that {@link #sha256} need not read them again. */
+    synchronized MessageDigest startHash() {
+        if (hash == null) {
+            hash = newSha256();
+            hashedBytes = 0;
         }
-        return HexFormat.of().formatHex(hash.digest());
+        return hash;
+    }
+
+    /** The hash of its unpacked bytes, as {@code sha256sum} prints it. */
+    public synchronized String sha256() throws IOException {
+        MessageDigest whole = startHash();
+        ByteBuffer chunk = ByteBuffer.allocate(CHUNK);
+        while (read(hashedBytes, chunk.clear()) >= 0) {
+            // each read adds to the hash
+        }
+        hash = null;
+        return HexFormat.of().formatHex(whole.digest());
     }
 
     public static MessageDigest newSha256() {

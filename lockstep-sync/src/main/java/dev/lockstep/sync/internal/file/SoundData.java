@@ -45,8 +45,11 @@ public final class SoundData implements AutoCloseable {
     public void read(Progress progress) throws InterruptedException {
         for (ServerFiles.Part part : server.parts()) {
             try {
-                DataFile file = DataFile.open(DataFile.orPacked(part.path()));
+                DataFile file = DataFile.openOrPacked(part.path());
                 opened.add(file);
+                if (part.sha256() != null) {
+                    file.startHash();
+                }
                 new Reading(file, part, progress).run();
                 file.rest();
             } catch (NoSuchFileException e) {

@@ -1,9 +1,7 @@
 package dev.lockstep.sync.internal.load;
 
-import dev.lockstep.sync.internal.apply.ModuleTrial;
 import dev.lockstep.sync.internal.apply.SnapshotCopy;
 import dev.lockstep.sync.internal.apply.SnapshotKeys;
-import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.file.SoundFile;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.CopyContext;
@@ -35,30 +33,18 @@ final class SnapshotPass implements SnapshotCopy.Watch {
     }
 
     void run(SoundFile file) throws IOException, RetryLaterException, InterruptedException {
-        SnapshotKeys keys = new SnapshotKeys(file.snapshot());
+
         try {
-            if (target.rehearsal() != null) {
-                tryModules(keys);
-            }
             copy(file.snapshot());
             marked(file.snapshotEnd());
         } catch (TargetRefusedException e) {
             throw new OperatorNeededException(
                     file.file().path() + " cannot be loaded at "
-                            + keys.refusalAt(e.place(), String.valueOf(e.getMessage())),
+                            + new SnapshotKeys(file.snapshot()).refusalAt(e.place(), String.valueOf(e.getMessage())),
                     e);
         } catch (OperatorNeededException e) {
             throw new OperatorNeededException(file.file().path() + " cannot be loaded. " + e.getMessage(), e);
         }
-    }
-
-    private void tryModules(SnapshotKeys keys) throws IOException, RetryLaterException, InterruptedException {
-        Selection selection = target.selection();
-        keys.requireEachFits(
-                context.targetFormat(),
-                new ModuleTrial(target.primaries(), selection),
-                context.losses(),
-                (database, key) -> selection.takesAtSource(DatabaseKey.of(database, key)));
     }
 
     private void copy(SnapshotBytes snapshot) throws IOException, RetryLaterException, InterruptedException {

@@ -152,7 +152,7 @@ public final class MadeBackup implements AutoCloseable {
         Retention.apply(backup, horizon, Set.of());
     }
 
-    /** A program for {@code --after} that copies each file to the same path in that folder. Only GNU's cp has {@code --parents}. */
+    /** A program for {@code --after} that copies each file to the same path in that folder. */
     public static List<String> uploadTo(Path copy) throws IOException {
         return List.of("sh", "-c", UPLOAD, Files.createDirectories(copy).toString());
     }

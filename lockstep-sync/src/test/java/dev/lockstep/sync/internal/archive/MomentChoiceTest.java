@@ -20,6 +20,8 @@ import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Which data a restore takes from made folders, and what it says. */
 class MomentChoiceTest {
@@ -59,7 +61,32 @@ class MomentChoiceTest {
                 .singleElement()
                 .asString()
                 .contains("base.rdb is missing");
-        assertThat(FolderCheck.of(folder(), LoadListener.NONE).restores()).contains(tuesday);
+        FolderCheck check = FolderCheck.of(folder(), LoadListener.NONE);
+        assertThat(check.restores()).contains(tuesday);
+        assertThat(check.files().damage()).singleElement().asString().contains("base.rdb is missing");
+        assertThat(check.files().warnings()).as("the damage is not repeated").isEmpty();
+    }
+
+    /** The first moment is 90 ms before second 1. */
+    @ParameterizedTest
+    @CsvSource({"1090, '', 0", "1091, came too late, 0", "1900, came too late, 0", "1901, in a gap, 1"})
+    void aLateMomentCostsItsSecondAndAVeryLateOneMakesAGap(long millisLater, String refusal, int gaps)
+            throws Exception {
+        try (MadeBackup made = new MadeBackup(folder(), START.minusMillis(90))) {
+            made.shard(0).snapshot("a");
+            made.moment();
+            made.now = made.now.plusMillis(millisLater - 1_000);
+            made.moment();
+            made.stop();
+        }
+        Instant second = START.plusSeconds(2);
+
+        assertThat(BackupState.of(folder()).gaps()).hasSize(gaps);
+        if (refusal.isEmpty()) {
+            assertThat(Restore.at(folder(), second).time()).isEqualTo(second);
+        } else {
+            assertThatThrownBy(() -> Restore.at(folder(), second)).hasMessageContaining(refusal);
+        }
     }
 
     @Test
