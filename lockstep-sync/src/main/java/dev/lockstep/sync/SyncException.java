@@ -17,7 +17,8 @@ public final class SyncException extends RuntimeException {
     }
 
     public SyncException(String message, @Nullable Throwable cause) {
-        super(message, cause);
+        // The internal exception only carries the flag. As a cause it would repeat the message.
+        super(message, cause instanceof SourceLostDataException ? null : cause);
         this.sourceLostData = cause instanceof SourceLostDataException
                 || (cause instanceof SyncException earlier && earlier.sourceLostData);
     }

@@ -4,7 +4,6 @@ import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.trouble.ErrorReplyException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.Keyspace;
 import io.netty.buffer.ByteBuf;
 import java.time.Duration;
@@ -89,12 +88,16 @@ public final class ServerConnection implements AutoCloseable {
         return reply;
     }
 
-    private static String advice(CommandWords command, Reply.Failure failure) {
-        if (failure.is(ErrorCode.NOPERM) && failure.text().matches("(?s).*access.* keys?\\b.*")) {
+    /** None if a discarded transaction gives NOPERM as its reason: the right that is missing may be that of another command. */
+    static String advice(CommandWords command, Reply.Failure failure) {
+        if (!failure.text().startsWith("NOPERM")) {
+            return "";
+        }
+        if (failure.text().matches("(?s).*access.* keys?\\b.*")) {
             return "; let its user access the keys of the data, and those of Lockstep with ~lockstep:*";
         }
         String name = command.is(0, "CLIENT") && command.count() > 1 ? "CLIENT " + command.text(1) : command.name();
-        return failure.is(ErrorCode.NOPERM) ? "; grant its user the permission to call " + name : "";
+        return "; grant its user the permission to call " + name;
     }
 
     /** Sends a command, and waits as {@link #await} does. */

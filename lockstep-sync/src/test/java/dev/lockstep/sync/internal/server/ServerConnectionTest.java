@@ -1,0 +1,23 @@
+package dev.lockstep.sync.internal.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** The advice that follows a server's error. */
+class ServerConnectionTest {
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            NOPERM no permissions to run dump | ; grant its user the permission to call DUMP
+            NOPERM No permissions to access a key | '; let its user access the keys of the data, and those of Lockstep with ~lockstep:*'
+            EXECABORT Transaction discarded because of: NOPERM no permissions to run exec | ''
+            ERR syntax error | ''
+            """)
+    void adviceNamesOnlyARightThatIsMissing(String error, String advice) {
+        assertThat(ServerConnection.advice(CommandWords.of("DUMP", "key"), new Reply.Failure(error)))
+                .isEqualTo(advice);
+    }
+}
