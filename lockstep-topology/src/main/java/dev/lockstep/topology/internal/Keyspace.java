@@ -6,10 +6,16 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** One database's line of {@code INFO keyspace}, such as {@code db0:keys=2,expires=1,avg_ttl=0}. */
-public record Keyspace(int database, long keys, long expires) {
+/**
+ * One database's line of {@code INFO keyspace}, such as {@code db0:keys=2,expires=1,avg_ttl=0}.
+ *
+ * @param withExpiringFields how many values have fields that expire; -1 if the server does not count them
+ */
+public record Keyspace(int database, long keys, long expires, long withExpiringFields) {
 
     private static final Pattern LINE = Pattern.compile("db(\\d+):keys=(\\d+)(?:,expires=(\\d+))?");
+    /** In the words of Redis and of Valkey. */
+    private static final Pattern EXPIRING_FIELDS = Pattern.compile(",(?:subexpiry|keys_with_volatile_items)=(\\d+)");
 
     public static List<Keyspace> of(InfoText info) {
         return of(info.fields());
@@ -20,10 +26,12 @@ public record Keyspace(int database, long keys, long expires) {
         infoFields.forEach((name, value) -> {
             Matcher line = LINE.matcher(name + ":" + value);
             if (line.lookingAt()) {
+                Matcher expiring = EXPIRING_FIELDS.matcher(value);
                 databases.add(new Keyspace(
                         Integer.parseInt(line.group(1)),
                         Long.parseLong(line.group(2)),
-                        line.group(3) == null ? 0 : Long.parseLong(line.group(3))));
+                        line.group(3) == null ? 0 : Long.parseLong(line.group(3)),
+                        expiring.find() ? Long.parseLong(expiring.group(1)) : -1));
             }
         });
         return databases;

@@ -271,8 +271,6 @@ no answer within {} ms (connectTimeout)
     {1} 毫秒内没有响应（connectTimeout）
 no use of {}: {}
     无法使用 {1}：{2}
-a snapshot without a position
-    不带复制位置的快照
 {} cannot save a snapshot (rdb_last_bgsave_status:err), and its log says why
     {1} 无法保存快照（rdb_last_bgsave_status:err），原因见它的日志
 Give its folder (CONFIG GET dir) room and write access, or set repl-diskless-sync to yes there
@@ -281,8 +279,8 @@ the snapshot of {} broke off: {}
     {1} 的快照中断了：{2}
 If that happens again, the server's log says why, such as no memory for the fork, or client-output-buffer-limit replica
     如果再次发生，原因见服务器的日志，例如 fork 时内存不足，或者触发了 client-output-buffer-limit replica
-{} answered with {}, as to the old SYNC; expected +FULLRESYNC
-    {1} 像对待旧的 SYNC 一样返回了{2}；应当返回 +FULLRESYNC
+{} answered with a snapshot without a position, as to the old SYNC; expected +FULLRESYNC
+    {1} 像对待旧的 SYNC 一样返回了不带复制位置的快照；应当返回 +FULLRESYNC
 A server does so if rename-command has renamed PSYNC
     用 rename-command 给 PSYNC 改名之后，服务器就会这样
 Leave out --psync-command for a copy key by key, or give the command its own name back

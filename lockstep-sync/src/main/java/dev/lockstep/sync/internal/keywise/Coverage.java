@@ -111,9 +111,7 @@ final class Coverage implements AutoCloseable {
     boolean count() throws RetryLaterException, InterruptedException {
         if (kind == ChangeDetection.Kind.EVENTS
                 && certain
-                && !source.askAll(ChangeDetection.SETTING).stream()
-                        .map(ChangeDetection::flags)
-                        .allMatch(ChangeDetection::tellAll)) {
+                && !source.askAll(ChangeDetection.GET_SETTING).stream().allMatch(ChangeDetection::sendsAllEvents)) {
             throw new RetryLaterException("the source's notify-keyspace-events does not hold E and A any more");
         }
         List<CommandCounts> before = counts;

@@ -51,10 +51,6 @@ final class PreflightChecks {
                 .toList();
     }
 
-    static List<Finding> all(DeploymentFacts seen, Selection selection, Existing existing) {
-        return all(seen, selection, existing, false);
-    }
-
     /** @param keywise whether the source is copied key by key; {@link KeywiseChecks} has more for that */
     static List<Finding> all(DeploymentFacts seen, Selection selection, Existing existing, boolean keywise) {
         PreflightChecks checks = new PreflightChecks(seen, selection, existing);

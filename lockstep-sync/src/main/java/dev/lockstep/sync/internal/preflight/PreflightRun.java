@@ -5,6 +5,8 @@ import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.key.KeyMap;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
@@ -16,6 +18,7 @@ import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.server.Shards;
 import dev.lockstep.sync.internal.source.ChangeDetection;
+import dev.lockstep.sync.internal.source.KeyConflicts;
 import dev.lockstep.sync.internal.source.PsyncName;
 import dev.lockstep.sync.internal.source.PsyncOffer;
 import dev.lockstep.sync.internal.source.SourceChecks;
@@ -186,8 +189,8 @@ public final class PreflightRun {
                                 + " source has one",
                         "Did you swap source and target? To have the target emptied, choose --existing replace"));
             }
-            findings.addAll(MappingChecks.of(source, options.selection, way));
-            findings.addAll(ValueChecks.of(options, source, target));
+            findings.addAll(mapping(way));
+            findings.addAll(ValueSurvey.run(options, source, target));
             findings.addAll(way.isKeywise() ? List.of() : spool(sources));
             return new Preflight(findings);
         } catch (RetryLaterException e) {
@@ -236,19 +239,37 @@ public final class PreflightRun {
 
     /** @throws SyncException if a mapping would turn two keys of the source into one */
     public void checkMapping(PsyncOffer offer) throws InterruptedException {
-        if (options.selection.map().isNone()) {
-            return;
-        }
         try {
-            List<Finding> obstacles = new Preflight(
-                            MappingChecks.of(source, options.selection, way(offer, CopyRecord.NOTHING)))
-                    .obstacles();
+            List<Finding> obstacles = new Preflight(mapping(way(offer, CopyRecord.NOTHING))).obstacles();
             if (!obstacles.isEmpty()) {
                 throw new SyncException(obstacles.get(0).toString());
             }
         } catch (RetryLaterException e) {
             throw new SyncException("A check before the copy failed: " + e.getMessage() + ". Start again", e);
         }
+    }
+
+    /** Finds the keys of the source that a mapping would turn into one. */
+    private List<Finding> mapping(CopyWay way) throws RetryLaterException, InterruptedException {
+        Selection selection = options.selection;
+        if (selection.map().isNone()) {
+            return List.of();
+        }
+        if (way.isKeywise() && selection.merges()) {
+            return List.of(new Finding(
+                    Weight.FAILS,
+                    "Several databases become one, which needs PSYNC, and the source refuses that",
+                    "Choose one of them with --databases, or give each a database of its own"));
+        }
+        for (NodeAddress node : source.primaries()) {
+            try (ServerConnection probe = source.probe(node)) {
+                String conflicts = KeyConflicts.find(probe, selection);
+                if (conflicts != null) {
+                    return List.of(new Finding(Weight.FAILS, "Keys cannot be mapped: " + conflicts, KeyMap.ADVICE));
+                }
+            }
+        }
+        return List.of(new Finding(Weight.OK, "No two keys of the source become one", ""));
     }
 
     /** Refuses a source that is itself a copy of the target, and a target in which another copy is in the way. Returns the source. */

@@ -7,6 +7,7 @@ import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.rdb.Conversion;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.rdb.Gap;
@@ -14,17 +15,18 @@ import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ScanPage;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.Keyspace;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
-import java.util.regex.MatchResult;
-import java.util.regex.Pattern;
 
 /** Tries a bounded number of the source's values as the copy would, and words what it found. Confined to one thread. */
 final class ValueSurvey {
@@ -39,10 +41,6 @@ final class ValueSurvey {
     private static final long BYTES = 128 << 20;
     private static final int MODULE_TYPE_LENGTH = 9;
     private static final int NAMED = 10;
-
-    private static final Pattern DATABASE = Pattern.compile("(?m)^db(\\d+):keys=(\\d+)(.*)$");
-    /** How many values have elements that expire, in the words of Redis and of Valkey. */
-    private static final Pattern EXPIRING = Pattern.compile(",(?:subexpiry|keys_with_volatile_items)=(\\d+)");
 
     private final RdbFormat target;
     private final Set<Loss> allowed;
@@ -62,23 +60,59 @@ final class ValueSurvey {
     private int pagesLeft;
     private long bytesLeft;
 
-    ValueSurvey(RdbFormat target, Set<Loss> allowed, Selection selection, int nodes) {
+    private ValueSurvey(RdbFormat target, Set<Loss> allowed, Selection selection, int nodes) {
         this.target = target;
         this.allowed = allowed;
         this.selection = selection;
         this.nodes = nodes;
     }
 
-    void look(ServerConnection node, Gap gap) throws RetryLaterException, InterruptedException {
+    /** No findings if the formats leave no doubt, or are unknown: {@link PreflightChecks} reports both. */
+    static List<Finding> run(CopyOptions options, ServerAccess from, ServerAccess to)
+            throws RetryLaterException, InterruptedException {
+        List<NodeAddress> sources = from.primaries();
+        RdbFormat target;
+        try (ServerConnection probe = to.probe(to.primaries().get(0))) {
+            target = new ServerInspection(probe).format();
+        }
+        if (target == null) {
+            return List.of();
+        }
+        ValueSurvey survey = new ValueSurvey(target, options.losses, options.selection.atSource(), sources.size());
+        boolean looked = false;
+        int libraries = 0;
+        for (NodeAddress node : sources) {
+            try (ServerConnection probe = from.probe(node)) {
+                RdbFormat source = new ServerInspection(probe).format();
+                Gap gap = source == null ? null : Gap.between(source, target);
+                if (gap != null && gap.libraries()) {
+                    libraries = Math.max(libraries, new ServerInspection(probe).libraries());
+                }
+                if (gap != null && (gap.types() || !gap.losses().isEmpty())) {
+                    survey.look(probe, gap);
+                    looked = true;
+                }
+            }
+        }
+        List<Finding> findings = new ArrayList<>(looked ? survey.findings() : List.of());
+        if (libraries > 0) {
+            findings.add(new Finding(
+                    Weight.FAILS,
+                    "The source has function libraries (" + libraries
+                            + "), and a target before Redis 7.0 has no functions",
+                    "Remove them at the source with FUNCTION DELETE, or choose a newer target"));
+        }
+        return findings;
+    }
+
+    private void look(ServerConnection node, Gap gap) throws RetryLaterException, InterruptedException {
         pagesLeft = Math.max(1, PAGES / nodes);
         bytesLeft = BYTES / nodes;
         try {
 
-            String keyspace = node.ask("INFO", "keyspace").info().text();
-            for (MatchResult line : DATABASE.matcher(keyspace).results().toList()) {
-                int database = Integer.parseInt(line.group(1));
-                if (selection.hasDatabase(database)) {
-                    look(node, database, line, gap);
+            for (Keyspace keyspace : node.keyspace()) {
+                if (selection.hasDatabase(keyspace.database())) {
+                    look(node, keyspace, gap);
                 }
             }
         } catch (OperatorNeededException e) {
@@ -86,22 +120,18 @@ final class ValueSurvey {
         }
     }
 
-    private void look(ServerConnection node, int database, MatchResult line, Gap gap)
+    private void look(ServerConnection node, Keyspace keyspace, Gap gap)
             throws RetryLaterException, InterruptedException {
-        long timed = EXPIRING.matcher(line.group(3))
-                .results()
-                .mapToLong(found -> Long.parseLong(found.group(1)))
-                .findAny()
-                .orElse(-1);
-        boolean hashes = timed != 0 && gap.losses().contains(Loss.FIELD_EXPIRY);
+        int database = keyspace.database();
+        boolean hashes = keyspace.withExpiringFields() != 0 && gap.losses().contains(Loss.FIELD_EXPIRY);
         boolean sets = gap.losses().contains(Loss.MEMBER_EXPIRY);
         boolean streams =
                 gap.losses().contains(Loss.DUPLICATE_IDS) || gap.losses().contains(Loss.RELEASED_ENTRIES);
         if (!hashes && !sets && !streams && !gap.types()) {
             return;
         }
-        expiring += hashes ? Math.max(0, timed) : 0;
-        keys += Long.parseLong(line.group(2));
+        expiring += hashes ? Math.max(0, keyspace.withExpiringFields()) : 0;
+        keys += keyspace.keys();
         Map<String, Boolean> doubted =
                 Map.of("string", false, "list", false, "zset", false, "hash", hashes, "set", sets, "stream", streams);
         String cursor = ScanPage.START;
@@ -201,7 +231,7 @@ final class ValueSurvey {
                 : node.askIn(database, names.stream().map(command).toList(), Reply.Failure::isSlotMove);
     }
 
-    List<Finding> findings() {
+    private List<Finding> findings() {
         List<Finding> findings = new ArrayList<>(named);
         if (refused > NAMED) {
             findings.add(new Finding(Weight.FAILS, (refused - NAMED) + " more keys cannot be copied", ""));

@@ -26,7 +26,8 @@ public record ChangeDetection(Kind kind, boolean certain, String why) {
         NONE
     }
 
-    public static final CommandWords SETTING = CommandWords.of("CONFIG", "GET", "notify-keyspace-events");
+    private static final String SETTING = "notify-keyspace-events";
+    public static final CommandWords GET_SETTING = CommandWords.of("CONFIG", "GET", SETTING);
 
     private static final ChangeFeed.Listener DEAF = new ChangeFeed.Listener() {
         @Override
@@ -54,8 +55,8 @@ public record ChangeDetection(Kind kind, boolean certain, String why) {
         boolean certain = true;
         for (NodeAddress node : primaries) {
             try (ServerConnection probe = source.probe(node)) {
-                String flags = flags(probe.askOrError(SETTING));
-                if (flags != null && !tellAll(flags)) {
+                String flags = probe.setting(SETTING);
+                if (flags != null && !enablesAllEvents(flags)) {
                     return new ChangeDetection(
                             Kind.NONE,
                             false,
@@ -71,13 +72,12 @@ public record ChangeDetection(Kind kind, boolean certain, String why) {
         return new ChangeDetection(Kind.EVENTS, certain, noTracking);
     }
 
-    /** The flags in a reply to {@link #SETTING}; null if the server hides them. */
-    public static @Nullable String flags(Reply reply) {
-        List<Reply> setting = reply.elements();
-        return setting.size() == 2 ? setting.get(1).string() : null;
+    /** Whether a reply to {@link #GET_SETTING} shows that the server sends an event for each change. */
+    public static boolean sendsAllEvents(Reply config) {
+        return enablesAllEvents(config.field(SETTING).string());
     }
 
-    public static boolean tellAll(@Nullable String flags) {
+    private static boolean enablesAllEvents(@Nullable String flags) {
         return flags != null && flags.contains("E") && flags.contains("A");
     }
 

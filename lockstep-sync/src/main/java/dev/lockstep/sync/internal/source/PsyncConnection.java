@@ -7,7 +7,9 @@ import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.spool.SpoolFullException;
+import dev.lockstep.sync.internal.trouble.ErrorReplyException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
@@ -41,6 +43,9 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
 
     /** In a failover, the promoted replica seems to have left its shard until the others learn of it. */
     private static final int MOST_BEATS_OUTSIDE = 15;
+
+    /** After so many silent ticks a node counts as dead if it answers no other connection either. */
+    private static final int FEW_SILENT_TICKS = 2;
 
     private static final String NO_PORT = "65536";
     private static final int FIRST_ACKNOWLEDGEMENTS = 20;
@@ -80,12 +85,13 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
     private final SourceSettings settings;
     private final SourceListener listener;
     private final Owner owner;
-    private final Heartbeat heartbeat;
     private final PsyncDecoder decoder = new PsyncDecoder(this);
     private @Nullable ServerLink link;
     private @Nullable Generation generation;
     private boolean copying;
     private boolean streaming;
+    private boolean hasReceived;
+    private int silentTicks;
     private int beatsOutside;
     private boolean saveFailed;
     private @Nullable ReplicationInfo server;
@@ -103,7 +109,6 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         this.settings = settings;
         this.listener = listener;
         this.owner = owner;
-        this.heartbeat = new Heartbeat(settings, () -> owner.answersOthers(node));
     }
 
     private boolean isOver() {
@@ -151,7 +156,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
 
     private void ask(CommandWords command, Runnable then) {
         link().ask(command, reply -> {
-            heartbeat.heard();
+            hasReceived = true;
             if (reply instanceof Reply.Failure failure) {
                 refused(failure.text());
             } else if (!isOver()) {
@@ -187,7 +192,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         if (isOver()) {
             return;
         }
-        heartbeat.heard();
+        hasReceived = true;
         try {
             decoder.feed(bytes);
         } catch (IOException e) {
@@ -307,7 +312,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         if (isOver()) {
             return;
         }
-        String silence = heartbeat.beat();
+        String silence = silenceIfDead();
         if (silence != null) {
             lost(node + " has sent nothing for " + silence);
             return;
@@ -325,19 +330,46 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         loop.schedule(this::tick, settings.acknowledge().toNanos(), TimeUnit.NANOSECONDS);
     }
 
-    @Override
-    public void refused(String answer) {
-        refused(answer, true);
+    /** Counts a tick. Returns the length of the node's silence as text if the node counts as dead, else null. */
+    private @Nullable String silenceIfDead() {
+        silentTicks = hasReceived ? 0 : silentTicks + 1;
+        hasReceived = false;
+        long millis = settings.acknowledge().multipliedBy(silentTicks).toMillis();
+        if (millis >= settings.silence().toMillis()) {
+            return settings.silence().toMillis() + " ms";
+        }
+        // A frozen server closes no connection. A healthy one may be silent for repl-ping-replica-period, 10 s.
+        return silentTicks >= FEW_SILENT_TICKS && !owner.answersOthers(node)
+                ? millis + " ms, and answers nobody else"
+                : null;
     }
 
-    /** @param connected false if the connection could not be made; {@code answer} then names the node already */
-    void refused(String answer, boolean connected) {
+    @Override
+    public void refused(String error) {
         if (isOver()) {
             return;
         }
-        String why = PsyncRefusal.explain(node, connected ? settings.psync().hiddenIn(answer) : answer, connected);
-        if (PsyncRefusal.isFinal(answer)) {
+        String why = PsyncRefusal.explain(node, error, settings.psync().hiddenIn(error));
+        if (PsyncRefusal.isFinal(error)) {
             owner.stop(why);
+        } else {
+            owner.refused(why);
+        }
+    }
+
+    @Override
+    public void answeredAsToSync() {
+        owner.stop(PsyncRefusal.answeredAsToSync(node));
+    }
+
+    /** The attempt to connect has failed. The failure's message names the node. */
+    void notOpened(Throwable failure) {
+        if (isOver()) {
+            return;
+        }
+        String why = RetryLaterException.causes(failure);
+        if (failure instanceof ErrorReplyException reply && PsyncRefusal.isFinal(reply.error())) {
+            owner.stop(PsyncRefusal.explain(node, reply.error(), why));
         } else {
             owner.refused(why);
         }

@@ -36,7 +36,10 @@ final class PsyncDecoder {
         void stream(ByteBuf bytes) throws IOException;
 
         /** The server refused with this error. Nothing follows. */
-        void refused(String answer);
+        void refused(String error);
+
+        /** The server sends a snapshot at once, because it took the command for SYNC: it tells the two apart by the name sent. */
+        void answeredAsToSync();
     }
 
     private enum Phase {
@@ -127,7 +130,7 @@ final class PsyncDecoder {
         }
         if (text.matches("\\$(EOF:.{40}|\\d{2,})")) {
             phase = Phase.OVER;
-            intake.refused(PsyncRefusal.AS_SYNC);
+            intake.answeredAsToSync();
             return;
         }
         String[] words = text.split(" ", -1);

@@ -6,14 +6,11 @@ import java.util.Locale;
 /** Explains a server's refusal to replicate, and what to do about it. */
 final class PsyncRefusal {
 
-    /** Stands for the answer of a server that sends a snapshot at once. Redis and Valkey tell PSYNC from SYNC by the name sent. */
-    static final String AS_SYNC = "a snapshot without a position";
-
     private PsyncRefusal() {}
 
     /** Whether a server never replicates, so that trying again is of no use. */
-    static boolean isFinal(String answer) {
-        return answer.equals(AS_SYNC) || answer.toLowerCase(Locale.ROOT).contains("unknown command");
+    static boolean isFinal(String error) {
+        return error.toLowerCase(Locale.ROOT).contains("unknown command");
     }
 
     /** A server that gives up a snapshot only closes the connection, and writes the reason to its log. */
@@ -26,29 +23,32 @@ final class PsyncRefusal {
                         + " such as no memory for the fork, or client-output-buffer-limit replica";
     }
 
-    /** The server's error with its remedy. Without a connection, {@code answer} is why connecting failed. */
-    static String explain(NodeAddress node, String answer, boolean connected) {
-        if (answer.equals(AS_SYNC)) {
-            return node + " answered with " + AS_SYNC
-                    + ", as to the old SYNC; expected +FULLRESYNC. A server does so if"
-                    + " rename-command has renamed PSYNC. Leave out --psync-command for a copy key by key, or give the"
-                    + " command its own name back";
-        }
-        String kind = answer.split(" ", 2)[0].toUpperCase(Locale.ROOT);
-        String meaning = switch (kind) {
+    static String answeredAsToSync(NodeAddress node) {
+        return node
+                + " answered with a snapshot without a position, as to the old SYNC; expected +FULLRESYNC. A server does so if"
+                + " rename-command has renamed PSYNC. Leave out --psync-command for a copy key by key, or give the"
+                + " command its own name back";
+    }
+
+    /**
+     * The server's error with its remedy.
+     *
+     * @param shown the text that quotes the error, without secrets
+     */
+    static String explain(NodeAddress node, String error, String shown) {
+        String code = error.split(" ", 2)[0].toUpperCase(Locale.ROOT);
+        String remedy = switch (code) {
             case "NOAUTH", "WRONGPASS" -> "it does not accept the user and password; correct those of the URI";
             case "NOPERM" -> "the user may not replicate; allow it with ACL SETUSER … +ping +replconf +psync +info";
             case "LOADING" -> "it is loading its data; it is tried again";
             case "NOMASTERLINK", "MASTERDOWN" ->
                 "it is a replica without a connection to its primary; it is tried again, or another node is";
             default ->
-                isFinal(answer)
+                isFinal(error)
                         ? "it does not offer replication, as some managed services do not; ask the provider for PSYNC,"
                                 + " and give its name with --psync-command"
                         : "";
         };
-        return meaning.isEmpty()
-                ? connected ? node + " refuses: " + answer : answer
-                : node + ": " + meaning + ". It says: " + answer;
+        return remedy.isEmpty() ? node + " refuses: " + shown : node + ": " + remedy + ". It says: " + shown;
     }
 }

@@ -194,7 +194,7 @@ public final class PsyncSource implements AutoCloseable {
         connection = next;
         opener.open(loop, node, settings.name(), next).whenComplete((link, failure) -> {
             if (failure != null) {
-                next.refused(RetryLaterException.causes(failure), false);
+                next.notOpened(failure);
             } else {
                 next.opened(link);
             }

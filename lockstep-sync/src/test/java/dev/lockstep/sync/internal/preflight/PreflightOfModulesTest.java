@@ -50,7 +50,7 @@ class PreflightOfModulesTest {
     private static List<String> warnings(ServerFacts source, ServerFacts target) {
         DeploymentFacts seen =
                 new DeploymentFacts(List.of(source), List.of(target), false, DeploymentFacts.Held.NOTHING, null, -1);
-        return PreflightChecks.all(seen, Selection.ALL, Existing.REPLACE).stream()
+        return PreflightChecks.all(seen, Selection.ALL, Existing.REPLACE, false).stream()
                 .filter(finding -> finding.weight() == Preflight.Weight.WARNING)
                 .map(Preflight.Finding::toString)
                 .filter(text -> text.contains("search indexes") || text.contains("modules"))

@@ -20,7 +20,7 @@ class PsyncDecoderTest {
     private static final String MARKER = "aabaabaabaaabaabaabaaabaabaabaaabaabaabc"; // it begins within itself
 
     /** What was understood, as text. */
-    private static final class Told implements PsyncDecoder.Intake {
+    private static final class Recording implements PsyncDecoder.Intake {
         final StringBuilder text = new StringBuilder();
         final StringBuilder snapshot = new StringBuilder();
         final StringBuilder stream = new StringBuilder();
@@ -61,13 +61,18 @@ class PsyncDecoderTest {
         }
 
         @Override
+        public void answeredAsToSync() {
+            text.append("as to SYNC");
+        }
+
+        @Override
         public String toString() {
             return text + "|" + snapshot + "|" + stream;
         }
     }
 
     private static String told(String bytes, int... cuts) {
-        Told told = new Told();
+        Recording told = new Recording();
         PsyncDecoder decoder = new PsyncDecoder(told);
         int from = 0;
         try {
@@ -131,6 +136,11 @@ class PsyncDecoderTest {
     void aStreamThatGoesOn() {
         everywhere("\n+CONTINUE\r\nabc", "continued ||abc");
         everywhere("+CONTINUE " + ID + "\r\n\nabc", "continued " + ID + "||\nabc");
+    }
+
+    @Test
+    void aSnapshotWithoutAPosition() {
+        everywhere("$12\r\nREDIS0010...", "as to SYNC||");
     }
 
     @Test

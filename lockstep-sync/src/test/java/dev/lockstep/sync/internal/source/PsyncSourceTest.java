@@ -352,6 +352,9 @@ class PsyncSourceTest {
         }
 
         @Override
+        public void answeredAsToSync() {}
+
+        @Override
         public void refused(String answer) {
             assertThat(answer).isNotEmpty();
         }
