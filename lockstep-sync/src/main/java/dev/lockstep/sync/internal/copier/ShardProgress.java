@@ -32,9 +32,6 @@ public final class ShardProgress {
     private long lagMillis;
     private String trouble = "";
 
-    /** The offset of the source's primary, which may be past what has arrived. */
-    private long sourceOffset;
-
     /** Since when the target lacks something; null if it lacks nothing. The lag must grow while the copy's thread is blocked too. */
     private @Nullable Long behindSince;
 
@@ -133,14 +130,6 @@ public final class ShardProgress {
         trouble = "";
     }
 
-    /** The source's primary has written up to this offset; 0 if that is not known. It counts only for a live copy. */
-    public synchronized void sourceIsAt(long offset) {
-        sourceOffset = offset;
-        if (behindSince == null && phase == SyncProgress.Phase.LIVE && offset > applied) {
-            behindSince = clock.getAsLong();
-        }
-    }
-
     /** Reports a failure that may pass. */
     void setback(String why) {
         boolean changed;
@@ -176,16 +165,22 @@ public final class ShardProgress {
     }
 
     public SyncProgress.Lane now() {
-        return now(phase -> "");
+        return now(0, phase -> "");
     }
 
-    /** @param otherTrouble what else stalls the copy in a phase; shown unless the copy has reported a trouble itself */
-    public synchronized SyncProgress.Lane now(Function<SyncProgress.Phase, String> otherTrouble) {
+    /**
+     * @param sourceOffset how far the source's primary has written; 0 if that is not known. It counts only for a live copy.
+     * @param otherTrouble what else stalls the copy in a phase; shown unless the copy has reported a trouble itself
+     */
+    public synchronized SyncProgress.Lane now(long sourceOffset, Function<SyncProgress.Phase, String> otherTrouble) {
+        long end = phase == SyncProgress.Phase.LIVE ? Math.max(written, sourceOffset) : written;
+        if (behindSince == null && end > applied) {
+            behindSince = clock.getAsLong();
+        }
         long lag = switch (phase) {
             case CONNECTING, FULL_COPY -> lagMillis;
             case CATCH_UP, LIVE -> behindSince == null ? 0 : (clock.getAsLong() - behindSince) / MILLI;
         };
-        long end = phase == SyncProgress.Phase.LIVE ? Math.max(written, sourceOffset) : written;
         return new SyncProgress.Lane(
                 shard,
                 phase,

@@ -118,8 +118,7 @@ final class ShardCopy extends CopyThread {
         // Right after a start no stream has arrived, so only the primary's offset shows the lag.
         Position written = Shards.position(access.shard(shard));
         boolean isOfOtherHistory = written != null && !written.history().equals(source.history());
-        progress.sourceIsAt(written == null || isOfOtherHistory ? 0 : written.offset());
-        return progress.now(phase -> {
+        return progress.now(written == null || isOfOtherHistory ? 0 : written.offset(), phase -> {
             String missing = source.whyNothingArrives(phase);
             return missing.isEmpty() && isOfOtherHistory && phase == SyncProgress.Phase.LIVE
                     ? "the source has begun another history"

@@ -81,8 +81,12 @@ class ShardProgressTest {
         progress.stream(100, 100, 100, 1);
         nanos += 60_000_000_000L;
         assertThat(progress.now().lagMillis()).as("while the source is idle").isZero();
-        progress.sourceIsAt(150);
-        assertThat(progress.now().lagMillis()).isZero();
+        assertThat(progress.now(150, phase -> ""))
+                .returns(150L, SyncProgress.Lane::written)
+                .returns(0L, SyncProgress.Lane::lagMillis);
+        assertThat(progress.now().written())
+                .as("for a reader that has not seen that offset")
+                .isEqualTo(100);
         nanos += 5_000_000_000L;
         assertThat(progress.now().lagMillis()).as("since it has written").isEqualTo(5_000);
 
