@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.copy;
 import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.internal.copier.Copier;
+import dev.lockstep.sync.internal.copier.SourceCopier;
 import dev.lockstep.sync.internal.copy.CutOverDecision.Calm;
 import dev.lockstep.sync.internal.copy.CutOverDecision.Step;
 import dev.lockstep.sync.internal.copy.SourcePause.PausedAt;
@@ -30,7 +30,7 @@ final class CutOverRun implements AutoCloseable {
     private static final long POLL_MILLIS = 1;
 
     private final RunningCopy copy;
-    private final Copier copier;
+    private final SourceCopier copier;
     private final CopyContext context;
     private final SourcePause pause;
     private final Proof proof;

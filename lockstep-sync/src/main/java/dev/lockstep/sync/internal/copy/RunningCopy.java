@@ -4,8 +4,8 @@ import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncProgress;
-import dev.lockstep.sync.internal.copier.Copier;
 import dev.lockstep.sync.internal.copier.CopyEvents;
+import dev.lockstep.sync.internal.copier.SourceCopier;
 import dev.lockstep.sync.internal.keywise.KeywiseCopier;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
@@ -41,7 +41,7 @@ public final class RunningCopy implements AutoCloseable {
     private final ServerAccess source;
     private final CopyContext context;
     private final LeaseKeeper keeper;
-    private final Copier copier;
+    private final SourceCopier copier;
 
     /** Closes what the constructor opened, last first. */
     private final Deque<Runnable> closers;
@@ -97,19 +97,19 @@ public final class RunningCopy implements AutoCloseable {
         this.copier = startCopier(checks.way(offer, stored), stored, events);
     }
 
-    private Copier startCopier(CopyWay way, CopyRecord stored, CopyEvents events) {
+    private SourceCopier startCopier(CopyWay way, CopyRecord stored, CopyEvents events) {
         if (way.isKeywise()) {
             KeywiseCopier keywise = new KeywiseCopier(
                     source,
                     context,
                     events,
                     detection -> events.keyByKey(way.warning(detection).toString()));
-            opened(keywise, Copier::close).start();
+            opened(keywise, SourceCopier::close).start();
             return keywise;
         }
         Optional.ofNullable(way.obstacle(context.own())).ifPresent(obstacle -> LOG.warn("{}", obstacle));
         PsyncCopier psync = new PsyncCopier(source, context, events);
-        opened(psync, Copier::close).start(stored.shards());
+        opened(psync, SourceCopier::close).start(stored.shards());
         return psync;
     }
 
@@ -130,7 +130,7 @@ public final class RunningCopy implements AutoCloseable {
         return keeper;
     }
 
-    Copier copier() {
+    SourceCopier copier() {
         return copier;
     }
 

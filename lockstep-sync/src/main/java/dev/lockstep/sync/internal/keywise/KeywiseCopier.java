@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.SyncProgress;
-import dev.lockstep.sync.internal.copier.Copier;
 import dev.lockstep.sync.internal.copier.CopyEvents;
 import dev.lockstep.sync.internal.copier.CopyThread;
 import dev.lockstep.sync.internal.copier.ShardProgress;
+import dev.lockstep.sync.internal.copier.SourceCopier;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
@@ -26,7 +26,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** The copy key by key of a whole source, on one thread. */
-public final class KeywiseCopier extends CopyThread implements Copier {
+public final class KeywiseCopier extends CopyThread implements SourceCopier {
 
     /* One thread reads and writes for all shards. So the values of a key arrive in the source's order, wherever its slot moves. Each session
      * begins with a round. */

@@ -114,7 +114,7 @@ public final class TargetStore {
             asked.add(primaries.of(slot).connection().send(CommandWords.of("HGET", own().checkpoints(slot), field)));
         }
         for (int slot = 0; slot < slots; slot++) {
-            Checkpoint checkpoint = Checkpoint.parse(
+            SlotCheckpoint checkpoint = SlotCheckpoint.parse(
                     records.await(asked.get(slot), CommandWords.of("HGET")).bytes(), own());
             if (checkpoint != null && checkpoint.copyId() == record.copyId()) {
                 offsets.put(slot, checkpoint.offset());

@@ -2,10 +2,10 @@ package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncProgress;
-import dev.lockstep.sync.internal.copier.Copier;
 import dev.lockstep.sync.internal.copier.CopyEvents;
 import dev.lockstep.sync.internal.copier.CopyThread;
 import dev.lockstep.sync.internal.copier.ShardProgress;
+import dev.lockstep.sync.internal.copier.SourceCopier;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.server.ServerAccess;
@@ -27,7 +27,7 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** The copy by PSYNC of all shards of a source. Each shard has a thread and a spool of its own. Thread-safe. */
-public final class PsyncCopier implements Copier {
+public final class PsyncCopier implements SourceCopier {
 
     private final ServerAccess source;
     private final CopyContext context;

@@ -5,7 +5,7 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 import dev.lockstep.sync.internal.apply.TargetCommand;
 import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.outlet.Checkpoint;
+import dev.lockstep.sync.internal.outlet.SlotCheckpoint;
 import dev.lockstep.sync.internal.server.Reply;
 import io.netty.buffer.ByteBuf;
 import java.util.List;
@@ -88,7 +88,7 @@ final class SentTransaction implements Consumer<Reply> {
         Resp.bulk(out, HSET);
         Resp.bulk(out, ascii(own.checkpoints(transaction.slot())));
         Resp.bulk(out, field);
-        Resp.bulk(out, ascii(new Checkpoint(copyId, transaction.end()).toString()));
+        Resp.bulk(out, ascii(new SlotCheckpoint(copyId, transaction.end()).toString()));
         word(out, EXEC);
     }
 

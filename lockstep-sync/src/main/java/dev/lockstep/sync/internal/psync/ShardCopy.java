@@ -244,7 +244,7 @@ final class ShardCopy extends CopyThread {
                 remembered,
                 applied.values().stream().mapToLong(Long::longValue).max().orElse(-1));
         Generation generation = resumed.generation();
-        FullCopy full = new FullCopy(session, generation);
+        ShardFullCopy full = new ShardFullCopy(session, generation);
         if (resumed.how().startsOver()) {
             if (owning != null) {
                 owning.checkRest();

@@ -95,7 +95,7 @@ final class SlotGate {
             if (command == null) {
                 continue;
             }
-            if (isFlush(command) && !SlotDecision.mayFlush(takeover.mine(), custody.slots(lane))) {
+            if (isFlush(command) && !MovedSlotDecision.mayFlush(takeover.mine(), custody.slots(lane))) {
                 throw new SlotsMovedException(
                         "source shard " + custody.shard(lane) + " was flushed while slots were on their way");
             }
@@ -104,13 +104,13 @@ final class SlotGate {
                 slots.add(words.slot(key));
             }
         }
-        SlotDecision removal = removes && slots.stream().allMatch(slot -> custody.hasGiven(lane, slot))
-                ? SlotDecision.ofRemoval(takeover.mine(), slots, unit.to(), custody.givenAt(lane))
+        MovedSlotDecision removal = removes && slots.stream().allMatch(slot -> custody.hasGiven(lane, slot))
+                ? MovedSlotDecision.ofRemoval(takeover.mine(), slots, unit.to(), custody.givenAt(lane))
                 : null;
-        if (removal == SlotDecision.ORDER_UNKNOWN) {
+        if (removal == MovedSlotDecision.ORDER_UNKNOWN) {
             throw new SlotsMovedException("the target lost what was removed from a slot before it was given away");
         }
-        if (removal == SlotDecision.SKIP) {
+        if (removal == MovedSlotDecision.SKIP) {
             return false;
         }
         slots.removeIf(slot -> custody.holder(slot) == lane);

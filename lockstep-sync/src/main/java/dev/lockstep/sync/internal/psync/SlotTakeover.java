@@ -72,9 +72,9 @@ final class SlotTakeover {
             return;
         }
         long received = keeping.received();
-        SlotDecision.Views views = ask(slots);
+        MovedSlotDecision.Views views = ask(slots);
         for (int slot : slots) {
-            if (SlotDecision.of(views, slot) == SlotDecision.ORDER_UNKNOWN) {
+            if (MovedSlotDecision.of(views, slot) == MovedSlotDecision.ORDER_UNKNOWN) {
                 throw new SlotsMovedException("slot " + slot + " did not go from source shard "
                         + custody.shard(custody.holder(slot)) + " to " + custody.shard(lane)
                         + ", where something was done to it (offset " + offset + ")");
@@ -93,8 +93,8 @@ final class SlotTakeover {
     void takeImported(BitSet slots) throws RetryLaterException, InterruptedException {
         long since = clock.getAsLong();
         for (List<Integer> left = notOwn(slots); !left.isEmpty(); left = notOwn(slots)) {
-            SlotDecision.Views views = ask(Set.copyOf(left));
-            if (left.stream().allMatch(slot -> SlotDecision.of(views, slot) == SlotDecision.TAKE_OVER)) {
+            MovedSlotDecision.Views views = ask(Set.copyOf(left));
+            if (left.stream().allMatch(slot -> MovedSlotDecision.of(views, slot) == MovedSlotDecision.TAKE_OVER)) {
                 await(views);
                 take(views);
                 since = clock.getAsLong();
@@ -132,7 +132,7 @@ final class SlotTakeover {
     }
 
     /** Asks the primary of the lane's shard, and the primaries of the lanes that held the slots which it owns or imports. */
-    private SlotDecision.Views ask(Set<Integer> besides) throws RetryLaterException, InterruptedException {
+    private MovedSlotDecision.Views ask(Set<Integer> besides) throws RetryLaterException, InterruptedException {
         keeping.check();
         SlotView mine = mine();
         BitSet slots = mine.taken();
@@ -148,10 +148,10 @@ final class SlotTakeover {
                 theirs.put(holder, nodes.view(custody.shard(holder)));
             }
         }
-        return new SlotDecision.Views(mine, holders, theirs);
+        return new MovedSlotDecision.Views(mine, holders, theirs);
     }
 
-    private void await(SlotDecision.Views views) throws RetryLaterException, InterruptedException {
+    private void await(MovedSlotDecision.Views views) throws RetryLaterException, InterruptedException {
         Map<Integer, Long> offsets = views.offsets();
         long since = clock.getAsLong();
         try {
@@ -168,7 +168,7 @@ final class SlotTakeover {
     }
 
     /** After a failover the awaited offsets may belong to another history. */
-    private void checkHistories(SlotDecision.Views views) throws RetryLaterException, InterruptedException {
+    private void checkHistories(MovedSlotDecision.Views views) throws RetryLaterException, InterruptedException {
         for (Map.Entry<Integer, SourceNodes.Seen> each : views.theirs().entrySet()) {
             String shard = custody.shard(each.getKey());
             String history = each.getValue().position().history();
@@ -180,17 +180,17 @@ final class SlotTakeover {
     }
 
     /** Assigns the completely migrated slots to the lane. */
-    private void take(SlotDecision.Views views) throws RetryLaterException, InterruptedException {
+    private void take(MovedSlotDecision.Views views) throws RetryLaterException, InterruptedException {
         BitSet gained = new BitSet();
         BitSet ordered = new BitSet();
         boolean late = false;
         for (Map.Entry<Integer, Integer> each : views.holders().entrySet()) {
             int slot = each.getKey();
             int holder = each.getValue();
-            SlotDecision decision = SlotDecision.of(views, slot);
-            if (custody.holder(slot) == holder && decision != SlotDecision.ORDER_UNKNOWN) {
+            MovedSlotDecision decision = MovedSlotDecision.of(views, slot);
+            if (custody.holder(slot) == holder && decision != MovedSlotDecision.ORDER_UNKNOWN) {
                 ordered.set(slot);
-                if (decision == SlotDecision.TAKE_OVER) {
+                if (decision == MovedSlotDecision.TAKE_OVER) {
                     gained.set(slot);
                     late |= holder != Custody.NOBODY && custody.isGraceful(holder);
                 }
@@ -212,7 +212,7 @@ final class SlotTakeover {
      * @return whether the lane has exactly its shard's slots, and none is importing
      */
     boolean settle() throws RetryLaterException, InterruptedException {
-        SlotDecision.Views views = ask(Set.of());
+        MovedSlotDecision.Views views = ask(Set.of());
         settledAt = clock.getAsLong();
         if (custody.await(views.offsets(), clock, LOOK_NANOS)) {
             take(views);
@@ -247,7 +247,7 @@ final class SlotTakeover {
                 throw new RetryLaterException("a source shard has not heard yet that its slots have moved");
             }
         }
-        await(new SlotDecision.Views(mine, Map.of(), theirs));
+        await(new MovedSlotDecision.Views(mine, Map.of(), theirs));
         return mine;
     }
 

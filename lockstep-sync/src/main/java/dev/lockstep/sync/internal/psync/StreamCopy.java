@@ -53,7 +53,7 @@ final class StreamCopy {
     private final Ahead watcher;
     private final @Nullable SlotGate gate;
     private final ForeignCommands foreign;
-    private final Touches touches;
+    private final TouchedKeyReporter touches;
     private final MappedKeys mapping;
     /** The database that is selected from an offset on. */
     private final TreeMap<Long, Integer> databases = new TreeMap<>();
@@ -76,7 +76,7 @@ final class StreamCopy {
             Ahead watcher,
             @Nullable SlotGate gate,
             ForeignCommands foreign,
-            Touches touches,
+            TouchedKeyReporter touches,
             MappedKeys mapping) {
         this.mapping = mapping;
 

@@ -84,7 +84,7 @@ final class StreamFollower {
                 catchUp,
                 gate == null ? null : gate.gate(),
                 new ForeignCommands(session.reader(), context.leftOut()),
-                new Touches(context.touched(), context.selection()),
+                new TouchedKeyReporter(context.touched(), context.selection()),
                 new MappedKeys(session.reader(), context.selection()));
         if (gate != null) {
             gate.streams(copy, planner, catchUp);

@@ -73,11 +73,11 @@ class ShardRecordTest {
 
     @Test
     void aCheckpointIsReadAsItWasWritten() {
-        Checkpoint checkpoint = new Checkpoint(5, 123_456_789_012L);
-        assertThat(Checkpoint.parse(checkpoint.toString().getBytes(StandardCharsets.UTF_8), OwnKeys.UNNAMED))
+        SlotCheckpoint checkpoint = new SlotCheckpoint(5, 123_456_789_012L);
+        assertThat(SlotCheckpoint.parse(checkpoint.toString().getBytes(StandardCharsets.UTF_8), OwnKeys.UNNAMED))
                 .isEqualTo(checkpoint);
-        assertThat(Checkpoint.parse(null, OwnKeys.UNNAMED)).isNull();
-        assertThatThrownBy(() -> Checkpoint.parse(new byte[] {'x'}, OwnKeys.UNNAMED))
+        assertThat(SlotCheckpoint.parse(null, OwnKeys.UNNAMED)).isNull();
+        assertThatThrownBy(() -> SlotCheckpoint.parse(new byte[] {'x'}, OwnKeys.UNNAMED))
                 .hasMessageContaining("COPY:OFFSET");
         assertThat(OwnKeys.has(ByteBuffer.wrap(OwnKeys.UNNAMED.checkpoints(7).getBytes(StandardCharsets.UTF_8))))
                 .isTrue();

@@ -30,7 +30,7 @@ class StoredSlotTest {
         assertThat(hash).containsKeys(lane + ":" + Note.LIVE, lane + ":" + Note.EVICTED, Note.SOURCE.name());
         ShardRecord record = ShardRecord.parse(1, hash.get(lane + ":sign:record"), own);
         assertThat(record.phase()).isEqualTo(ShardRecord.Phase.LIVE);
-        assertThat(Checkpoint.parse(hash.get(lane).getBytes(US_ASCII), own))
-                .isEqualTo(new Checkpoint(record.copyId(), 44));
+        assertThat(SlotCheckpoint.parse(hash.get(lane).getBytes(US_ASCII), own))
+                .isEqualTo(new SlotCheckpoint(record.copyId(), 44));
     }
 }

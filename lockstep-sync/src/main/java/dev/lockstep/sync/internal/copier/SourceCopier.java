@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.function.BooleanSupplier;
 
 /** The running copy of all shards of a source, by PSYNC or key by key. Thread-safe. */
-public interface Copier extends AutoCloseable {
+public interface SourceCopier extends AutoCloseable {
 
     /** The progress of each shard. */
     List<SyncProgress.Lane> progress();

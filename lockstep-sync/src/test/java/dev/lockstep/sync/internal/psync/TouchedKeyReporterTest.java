@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class TouchesTest implements TouchedKeys.Listener {
+class TouchedKeyReporterTest implements TouchedKeys.Listener {
 
     private final List<String> told = new ArrayList<>();
 
@@ -27,10 +27,10 @@ class TouchesTest implements TouchedKeys.Listener {
         told.add("everything");
     }
 
-    private Touches touches() {
+    private TouchedKeyReporter touches() {
         TouchedKeys touched = new TouchedKeys();
         touched.add(this);
-        return new Touches(touched, Selection.parse("databases=1,2 exclude=x*"));
+        return new TouchedKeyReporter(touched, Selection.parse("databases=1,2 exclude=x*"));
     }
 
     @ParameterizedTest

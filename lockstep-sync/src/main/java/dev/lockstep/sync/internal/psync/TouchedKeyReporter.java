@@ -10,13 +10,13 @@ import dev.lockstep.sync.internal.outlet.TouchedKeys;
 import java.util.List;
 
 /** Tells {@link TouchedKeys} which of the selected keys a unit may have changed at the source. Thread-safe. */
-final class Touches {
+final class TouchedKeyReporter {
     /* This class reads the unit's commands, not the plan. So it reports a key even if the target gets no command for it. */
 
     private final TouchedKeys touched;
     private final Selection selection;
 
-    Touches(TouchedKeys touched, Selection selection) {
+    TouchedKeyReporter(TouchedKeys touched, Selection selection) {
         this.touched = touched;
         this.selection = selection;
     }

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * Decides when a shard's commands may be applied to a slot that its stream does not cover yet: pure functions of what the source's
  * primaries report. {@link Custody} explains why the rules hold.
  */
-enum SlotDecision {
+enum MovedSlotDecision {
     /** The slot is on its way to the shard. Apply the commands once the former holder's copy has reached its primary's offset. */
     APPLY_AFTER_FORMER_HOLDER,
     /** As above, and the move is complete: from then on the shard's stream covers the slot. */
@@ -40,7 +40,7 @@ enum SlotDecision {
     }
 
     /** For commands on a slot that another shard's stream covers, or none. */
-    static SlotDecision of(Views views, int slot) {
+    static MovedSlotDecision of(Views views, int slot) {
         SlotView mine = views.mine();
         Integer holder = views.holders().get(slot);
         if (holder == null || !mine.takes(slot)) {
@@ -65,7 +65,7 @@ enum SlotDecision {
      *     lost it, and by now it could delete the new owner's keys.
      * @return null if a slot is coming back, so that {@link #of} decides
      */
-    static @Nullable SlotDecision ofRemoval(SlotView mine, Set<Integer> slots, long offset, long givenAt) {
+    static @Nullable MovedSlotDecision ofRemoval(SlotView mine, Set<Integer> slots, long offset, long givenAt) {
         if (slots.stream().anyMatch(mine::takes)) {
             return null;
         }

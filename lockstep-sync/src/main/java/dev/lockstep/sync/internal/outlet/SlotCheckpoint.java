@@ -11,17 +11,17 @@ import org.jspecify.annotations.Nullable;
  * @param copyId of the preceding full copy; a checkpoint with another id is ignored
  * @param offset the end of the last unit that the slot holds
  */
-public record Checkpoint(long copyId, long offset) {
+public record SlotCheckpoint(long copyId, long offset) {
 
     /** Parses a stored checkpoint; null for none. Throws {@link OperatorNeededException} for any other text. */
-    static @Nullable Checkpoint parse(byte @Nullable [] text, OwnKeys own) {
+    static @Nullable SlotCheckpoint parse(byte @Nullable [] text, OwnKeys own) {
         if (text == null) {
             return null;
         }
         String seen = new String(text, StandardCharsets.UTF_8);
         int colon = seen.indexOf(':');
         try {
-            return new Checkpoint(
+            return new SlotCheckpoint(
                     Long.parseLong(seen.substring(0, Math.max(0, colon))), Long.parseLong(seen.substring(colon + 1)));
         } catch (NumberFormatException e) {
             throw new OperatorNeededException(

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class SlotDecisionTest {
+class MovedSlotDecisionTest {
 
     private static final int SLOT = 7;
     private static final int FORMER = 1;
@@ -39,30 +39,35 @@ class SlotDecisionTest {
         "it has moved on,             1,           8, 1 7, 8,             ORDER_UNKNOWN",
     })
     void aSlotIsTakenOverOnceBothKnow(
-            String stage, String newByNew, String oldByNew, String newByOld, String oldByOld, SlotDecision decision) {
+            String stage,
+            String newByNew,
+            String oldByNew,
+            String newByOld,
+            String oldByOld,
+            MovedSlotDecision decision) {
         SlotView former = view("old", oldByOld, "new", newByOld);
-        SlotDecision.Views views = new SlotDecision.Views(
+        MovedSlotDecision.Views views = new MovedSlotDecision.Views(
                 view("new", newByNew, "old", oldByNew),
                 Map.of(SLOT, FORMER),
                 Map.of(FORMER, new SourceNodes.Seen(former, new Position("a".repeat(40), 5))));
 
-        assertThat(SlotDecision.of(views, SLOT)).as(stage).isEqualTo(decision);
+        assertThat(MovedSlotDecision.of(views, SLOT)).as(stage).isEqualTo(decision);
         assertThat(views.offsets()).containsExactly(Map.entry(FORMER, 5L));
     }
 
     @ParameterizedTest
     @CsvSource({"1 7, TAKE_OVER", "1 [7-<-old], APPLY_AFTER_FORMER_HOLDER", "1, ORDER_UNKNOWN"})
-    void aSlotThatNobodyHadNeedsNoFormerHolder(String mine, SlotDecision decision) {
-        SlotDecision.Views views =
-                new SlotDecision.Views(view("new", mine, "old", "8"), Map.of(SLOT, Custody.NOBODY), Map.of());
+    void aSlotThatNobodyHadNeedsNoFormerHolder(String mine, MovedSlotDecision decision) {
+        MovedSlotDecision.Views views =
+                new MovedSlotDecision.Views(view("new", mine, "old", "8"), Map.of(SLOT, Custody.NOBODY), Map.of());
 
-        assertThat(SlotDecision.of(views, SLOT)).isEqualTo(decision);
+        assertThat(MovedSlotDecision.of(views, SLOT)).isEqualTo(decision);
     }
 
     @ParameterizedTest
     @CsvSource({"1, 101, SKIP", "1, 100, ORDER_UNKNOWN", "1 7, 101, ", "1 [7-<-new], 50, "})
-    void whatRemovesTheRestOfAGivenSlotIsSkipped(String mine, long offset, @Nullable SlotDecision decision) {
-        assertThat(SlotDecision.ofRemoval(view("old", mine, "new", "8"), Set.of(SLOT), offset, 100))
+    void whatRemovesTheRestOfAGivenSlotIsSkipped(String mine, long offset, @Nullable MovedSlotDecision decision) {
+        assertThat(MovedSlotDecision.ofRemoval(view("old", mine, "new", "8"), Set.of(SLOT), offset, 100))
                 .isEqualTo(decision);
     }
 
@@ -72,7 +77,7 @@ class SlotDecisionTest {
         BitSet covered = new BitSet();
         covered.set(SLOT);
 
-        assertThat(SlotDecision.mayFlush(view("old", mine, "new", "9"), covered))
+        assertThat(MovedSlotDecision.mayFlush(view("old", mine, "new", "9"), covered))
                 .isEqualTo(mayFlush);
     }
 }

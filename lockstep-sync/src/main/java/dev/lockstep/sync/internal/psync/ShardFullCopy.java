@@ -28,7 +28,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Copies the snapshot of one source shard, and removes the target's keys that the snapshot lacks. Confined to one thread. */
-final class FullCopy {
+final class ShardFullCopy {
 
     private static final long MARK_EVERY = TimeUnit.SECONDS.toNanos(2);
 
@@ -36,7 +36,7 @@ final class FullCopy {
     private final CopySession session;
     private final CopyContext context;
 
-    FullCopy(CopySession session, Generation generation) {
+    ShardFullCopy(CopySession session, Generation generation) {
         this.session = session;
         this.generation = generation;
         this.context = session.context();
