@@ -1,11 +1,12 @@
 package dev.lockstep.sync;
 
+import dev.lockstep.sync.SyncProgress.Lane;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.Locale;
-import java.util.Map;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
 import java.util.function.ToLongFunction;
@@ -20,7 +21,7 @@ import java.util.function.ToLongFunction;
  * <table>
  * <caption>Meters</caption>
  * <tr><td>{@code lockstep.sync.lag.bytes}</td><td>bytes of the source's streams that the target does not hold yet</td></tr>
- * <tr><td>{@code lockstep.sync.lag.seconds}</td><td>for how long the oldest of what has arrived waits</td></tr>
+ * <tr><td>{@code lockstep.sync.lag.seconds}</td><td>how long the oldest received write has been waiting</td></tr>
  * <tr><td>{@code lockstep.sync.shards}</td><td>shards of the source, by {@code phase}</td></tr>
  * <tr><td>{@code lockstep.sync.hindered}</td><td>shards that are stalled at the moment, for a reason that
  *     {@link SyncProgress.Lane#trouble} gives</td></tr>
@@ -32,15 +33,6 @@ import java.util.function.ToLongFunction;
  * <p>Needs {@code io.micrometer:micrometer-core}, which this library does not bring along. Thread-safe.
  */
 public final class SyncMeters implements MeterBinder {
-
-    private static final Map<String, String> HELP = Map.of(
-            "lockstep.sync.lag.bytes", "How much of the source's stream the target lacks",
-            "lockstep.sync.lag.seconds", "How long the oldest pending write has waited in the copy",
-            "lockstep.sync.shards", "Shards of the source in this phase",
-            "lockstep.sync.hindered", "Shards that make no progress",
-            "lockstep.sync.in.step", "1 while the target holds all that the source was seen to have written",
-            "lockstep.sync.keys", "Keys of the latest snapshots that have been copied",
-            "lockstep.sync.units", "Commands and transactions that have been applied");
 
     private final Supplier<SyncProgress> progress;
 
@@ -55,52 +47,54 @@ public final class SyncMeters implements MeterBinder {
 
     @Override
     public void bindTo(MeterRegistry registry) {
-        gauge(registry, "lockstep.sync.lag.bytes", "bytes", now -> sum(now, SyncProgress.Lane::lagBytes));
-        gauge(registry, "lockstep.sync.lag.seconds", "seconds", SyncMeters::lagSeconds);
+        gauge("lockstep.sync.lag.bytes", "How much of the source's stream the target lacks", sum(Lane::lagBytes))
+                .baseUnit("bytes")
+                .register(registry);
+        gauge(
+                        "lockstep.sync.lag.seconds",
+                        "How long the oldest pending write has waited in the copy",
+                        SyncMeters::lagSeconds)
+                .baseUnit("seconds")
+                .register(registry);
         for (SyncProgress.Phase phase : SyncProgress.Phase.values()) {
-            Gauge.builder("lockstep.sync.shards", () -> count(phase))
-                    .description(HELP.get("lockstep.sync.shards"))
+            gauge("lockstep.sync.shards", "Shards of the source in this phase", count(shard -> shard.phase() == phase))
                     .tag("phase", phase.name().toLowerCase(Locale.ROOT))
                     .register(registry);
         }
         gauge(
-                registry,
-                "lockstep.sync.hindered",
-                "",
-                now -> sum(now, lane -> lane.trouble().isEmpty() ? 0 : 1));
-        gauge(registry, "lockstep.sync.in.step", "", now -> now.isInStep() ? 1 : 0);
-        gauge(registry, "lockstep.sync.keys", "", now -> sum(now, SyncProgress.Lane::keys));
-        counter(registry, "lockstep.sync.units", SyncProgress.Lane::units);
-    }
-
-    private void gauge(MeterRegistry registry, String name, String unit, ToDoubleFunction<SyncProgress> value) {
-        Gauge.builder(name, () -> value.applyAsDouble(progress.get()))
-                .description(HELP.get(name))
-                .baseUnit(unit.isEmpty() ? null : unit)
+                        "lockstep.sync.hindered",
+                        "Shards that make no progress",
+                        count(shard -> !shard.trouble().isEmpty()))
+                .register(registry);
+        gauge(
+                        "lockstep.sync.in.step",
+                        "1 while the target holds all that the source was seen to have written",
+                        now -> now.isInStep() ? 1 : 0)
+                .register(registry);
+        gauge("lockstep.sync.keys", "Keys of the latest snapshots that have been copied", sum(Lane::keys))
+                .register(registry);
+        counter("lockstep.sync.units", "Commands and transactions that have been applied", sum(Lane::units))
                 .register(registry);
     }
 
-    private void counter(MeterRegistry registry, String name, ToLongFunction<SyncProgress.Lane> value) {
-        FunctionCounter.builder(name, progress, source -> sum(source.get(), value))
-                .description(HELP.get(name))
-                .register(registry);
+    private Gauge.Builder<?> gauge(String name, String description, ToDoubleFunction<SyncProgress> value) {
+        return Gauge.builder(name, () -> value.applyAsDouble(progress.get())).description(description);
     }
 
-    private static long sum(SyncProgress now, ToLongFunction<SyncProgress.Lane> value) {
-        return now.lanes().stream().mapToLong(value).sum();
+    private FunctionCounter.Builder<?> counter(String name, String description, ToDoubleFunction<SyncProgress> value) {
+        return FunctionCounter.builder(name, progress, source -> value.applyAsDouble(source.get()))
+                .description(description);
+    }
+
+    private static ToDoubleFunction<SyncProgress> sum(ToLongFunction<Lane> figure) {
+        return now -> now.lanes().stream().mapToLong(figure).sum();
     }
 
     private static double lagSeconds(SyncProgress now) {
-        return now.lanes().stream()
-                        .mapToLong(SyncProgress.Lane::lagMillis)
-                        .max()
-                        .orElse(0)
-                / 1_000.0;
+        return now.lanes().stream().mapToLong(Lane::lagMillis).max().orElse(0) / 1_000.0;
     }
 
-    private long count(SyncProgress.Phase phase) {
-        return progress.get().lanes().stream()
-                .filter(lane -> lane.phase() == phase)
-                .count();
+    private static ToDoubleFunction<SyncProgress> count(Predicate<Lane> condition) {
+        return now -> now.lanes().stream().filter(condition).count();
     }
 }

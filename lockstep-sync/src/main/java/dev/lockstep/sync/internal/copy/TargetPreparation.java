@@ -5,18 +5,16 @@ import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copier.CopyEvents;
 import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.CopyNotes;
-import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.CopyRegister;
 import dev.lockstep.sync.internal.outlet.ExistingKeys;
+import dev.lockstep.sync.internal.outlet.LossGuard;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.preflight.KnownDeployment;
 import dev.lockstep.sync.internal.preflight.SelectionCheck;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.sync.internal.trouble.SourceLostDataException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -69,15 +67,7 @@ final class TargetPreparation {
                 store.write(context.selection(), source.identity());
                 return remembered;
             }
-            CopyNotes notes = new CopyNotes(store);
-            if (isAnother && !options.acceptsLoss && notes.read(Note.LOST) != null) {
-                throw new SourceLostDataException(
-                        "The copy in the target was stopped because its source had lost its data, and this"
-                                + " source is another one. Nothing was removed: the target may hold the last copy. To make it equal"
-                                + " to this source all the same, start with --accept-loss");
-            }
-            if (isAnother && !options.acceptsLoss && source.asTyped().equals(notes.read(Note.SOURCE))) {
-                // The same URI leads to new servers, as after a cluster was rebuilt. LossGuard checks each shard.
+            if (isAnother && new LossGuard(context, store, LossGuard.ALL_SHARDS).checkOtherSource(source.asTyped())) {
                 checkSame(remembered.selection());
                 releaseExcluded(primaries, remembered);
                 register.join(store.records());

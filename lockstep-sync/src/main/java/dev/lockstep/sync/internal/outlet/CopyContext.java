@@ -149,12 +149,12 @@ public final class CopyContext {
         return selection().own();
     }
 
-    /** Whether the user has accepted that this source shard lost its data. That ends once its copy is live again. */
-    public boolean acceptsLoss(int lane) {
-        return options.acceptsLoss && !liveOnce.contains(lane);
+    /** Whether the copy of this source shard has been live since this process started it. */
+    boolean hasBeenLive(int shardNumber) {
+        return liveOnce.contains(shardNumber);
     }
 
-    public void noteLive(int lane) {
+    void noteLive(int lane) {
         liveOnce.add(lane);
     }
 

@@ -71,13 +71,34 @@ public final class LossGuard {
         return notes.read(Note.LOST) != null;
     }
 
-    /** Whether the user accepts a loss, however large. If so, this forgets the loss that was found. */
+    /**
+     * Whether the user accepts a loss, however large; that ends once the copy is live again. If so, this forgets the loss that was found.
+     */
     public boolean acceptLoss() throws RetryLaterException, InterruptedException {
-        boolean accepted = context.acceptsLoss(number);
+        boolean accepted = context.options().acceptsLoss && !context.hasBeenLive(number);
         if (accepted) {
             notes.remove(Note.LOST);
         }
         return accepted;
+    }
+
+    /**
+     * Checks a source that is not the one from which the target's copy came.
+     *
+     * @return whether it has that one's URI, as after a cluster was rebuilt, so that each of its shards must still be checked
+     * @throws SourceLostDataException if that one has lost its data
+     */
+    public boolean checkOtherSource(String asTyped) throws RetryLaterException, InterruptedException {
+        if (context.options().acceptsLoss) {
+            return false;
+        }
+        if (hasFoundLoss()) {
+            throw new SourceLostDataException(
+                    "The copy in the target was stopped because its source had lost its data, and this"
+                            + " source is another one. Nothing was removed: the target may hold the last copy. To make it equal"
+                            + " to this source all the same, start with --accept-loss");
+        }
+        return asTyped.equals(notes.read(Note.SOURCE));
     }
 
     /**
