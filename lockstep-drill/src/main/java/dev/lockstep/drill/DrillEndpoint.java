@@ -16,6 +16,6 @@ public record DrillEndpoint(String id) {
 
     /** Throws an IllegalArgumentException if there is no such model; the message lists the known ones. */
     public DrillEndpoint {
-        EndpointModel.of(id);
+        var unused = EndpointModel.of(id);
     }
 }

@@ -59,29 +59,31 @@ final class ActorLoop implements Runnable {
             }
             // A thread that was held up skips the calls that it missed.
             due = Math.max(due + periodNanos, now);
-            call(session, workload.next());
+            session = call(session, workload.next());
         }
     }
 
-    private void call(Subject.Session session, Workload.Next next) {
+    /** Returns the session for the next call. */
+    private Subject.Session call(Subject.Session session, Workload.Next next) {
         long invoked = clock.getAsLong();
         long value = next.value();
         CallOutcome outcome = CallOutcome.OK;
-        boolean made = false;
+        boolean isSent = false;
         try {
             if (next.handOver()) {
-                session.handOver();
+                session = session.handOver();
             }
-            made = true;
-            value = made(session, next);
+            isSent = true;
+            value = send(session, next);
         } catch (RuntimeException e) {
-            outcome = made ? subject.outcome(e) : notHandedOver(e);
+            outcome = isSent ? subject.outcome(e) : notHandedOver(e);
         }
         calls.add(new RecordedCall(actor, next.op(), next.key().id(), value, invoked, clock.getAsLong(), outcome));
         (outcome.ok() ? tally.ok() : tally.failed()).increment();
         if (outcome.kind() == CallOutcome.Kind.UNCONFIRMED) {
             tally.unconfirmed().increment();
         }
+        return session;
     }
 
     private static CallOutcome notHandedOver(RuntimeException failure) {
@@ -89,7 +91,7 @@ final class ActorLoop implements Runnable {
                 CallOutcome.Kind.NOT_APPLIED, "hand-over: " + failure.getClass().getSimpleName());
     }
 
-    private static long made(Subject.Session session, Workload.Next next) {
+    private static long send(Subject.Session session, Workload.Next next) {
         Key key = next.key();
         return switch (next.op()) {
             case WRITE -> {

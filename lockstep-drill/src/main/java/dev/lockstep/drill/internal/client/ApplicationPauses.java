@@ -10,7 +10,6 @@ import java.util.List;
  * @param windows in their order; they do not overlap
  */
 record ApplicationPauses(List<FaultWindow> windows) {
-    static final ApplicationPauses NONE = new ApplicationPauses(List.of());
 
     /** @param faults in the order of their start */
     static ApplicationPauses among(List<FaultWindow> faults) {

@@ -49,10 +49,7 @@ final class ApplicationProcess implements ClientApplication {
 
     @Override
     public void start(long origin) {
-        var unused = pod.order(program -> {
-            program.start(origin);
-            return true;
-        });
+        var unused = pod.command(program -> program.start(origin));
     }
 
     /** Sends the roles only when they change, so that they cannot fill the pipe of a frozen process. */
@@ -62,10 +59,7 @@ final class ApplicationProcess implements ClientApplication {
         NodeRoles now = roles.get();
         if (!now.equals(sentRoles)) {
             sentRoles = now;
-            var unusedReply = pod.order(program -> {
-                program.observe(now);
-                return true;
-            });
+            var unusedReply = pod.command(program -> program.observe(now));
         }
     }
 
@@ -77,10 +71,7 @@ final class ApplicationProcess implements ClientApplication {
     @Override
     public void finish() throws InterruptedException {
         pod.process().resume(); // a drill that gives up has not healed its faults yet
-        Pod.await(pod.order(program -> {
-            program.clients().finish();
-            return true;
-        }));
+        Pod.await(pod.command(program -> program.clients().finish()));
     }
 
     @Override

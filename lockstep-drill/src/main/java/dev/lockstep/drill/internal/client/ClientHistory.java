@@ -16,60 +16,26 @@ import java.util.stream.IntStream;
  * All calls of one client with their outcomes, and what happened to the servers meanwhile. Immutable.
  *
  * <p>Holds about 70 bytes per call.
+ *
+ * @param calls in the order of their invocation
+ * @param finals by key id what the primary of its shard held after the last call: one number for a register or a counter, every element
+ *     for a list; keys that could not be read are absent
+ * @param placement where the keys were
  */
-final class ClientHistory {
-    private final List<Key> keys;
-    private final List<RecordedCall> calls;
-    private final List<ReportedRollback> rollbacks;
-    private final Map<String, Long> lost;
-    private final List<ClientReports.Emptied> emptied;
-    private final boolean reportsUnconfirmed;
-    private final Map<Promise, String> unkept;
-    private final List<PrimaryChange> changes;
-    private final Map<Integer, long[]> finals;
-    private final Placement placement;
-    private final ApplicationPauses pauses;
+record ClientHistory(
+        List<Key> keys,
+        List<RecordedCall> calls,
+        ClientReports reports,
+        List<PrimaryChange> changes,
+        Map<Integer, long[]> finals,
+        Placement placement,
+        ApplicationPauses pauses) {
 
-    /** For an application that was never frozen. */
-    ClientHistory(
-            List<Key> keys,
-            List<RecordedCall> calls,
-            ClientReports reports,
-            List<PrimaryChange> changes,
-            Map<Integer, long[]> finals,
-            Placement placement) {
-        this(keys, calls, reports, changes, finals, placement, ApplicationPauses.NONE);
-    }
-
-    /**
-     * @param finals by key id what the primary of its shard held after the last call: one number for a register or a counter, every
-     *     element for a list; keys that could not be read are absent
-     */
-    ClientHistory(
-            List<Key> keys,
-            List<RecordedCall> calls,
-            ClientReports reports,
-            List<PrimaryChange> changes,
-            Map<Integer, long[]> finals,
-            Placement placement,
-            ApplicationPauses pauses) {
-        this.pauses = pauses;
-        this.keys = List.copyOf(keys);
-        this.calls = sorted(calls, Comparator.comparingLong(RecordedCall::invoked));
-        this.placement = placement;
-        List<ReportedRollback> all = new ArrayList<>(reports.sessions());
-        for (RecordedCall call : calls) {
-            if (call.op().isSessionRead() && call.outcome().kind() == CallOutcome.Kind.ROLLED_BACK) {
-                all.addAll(reportedBy(call));
-            }
-        }
-        this.lost = reports.lost();
-        this.emptied = reports.emptied();
-        this.reportsUnconfirmed = reports.unconfirmed();
-        this.unkept = reports.unkept();
-        this.rollbacks = sorted(all, Comparator.comparingLong(ReportedRollback::at));
-        this.changes = sorted(changes, Comparator.comparingLong(PrimaryChange::after));
-        this.finals = Map.copyOf(finals);
+    ClientHistory {
+        keys = List.copyOf(keys);
+        calls = sorted(calls, Comparator.comparingLong(RecordedCall::invoked));
+        changes = sorted(changes, Comparator.comparingLong(PrimaryChange::after));
+        finals = Map.copyOf(finals);
     }
 
     /** A refused read reports a rollback for every shard that may have its key. */
@@ -85,17 +51,8 @@ final class ClientHistory {
         return list.stream().sorted(order).toList();
     }
 
-    List<Key> keys() {
-        return keys;
-    }
-
     Key key(RecordedCall call) {
         return keys.get(call.key());
-    }
-
-    /** In the order of their invocation. */
-    List<RecordedCall> calls() {
-        return calls;
     }
 
     List<RecordedCall> callsByReturn() {
@@ -104,50 +61,29 @@ final class ClientHistory {
 
     /** The reported rollbacks in time order, including those that a refused read reported. */
     List<ReportedRollback> rollbacks() {
-        return rollbacks;
+        List<ReportedRollback> all = new ArrayList<>(reports.sessions());
+        for (RecordedCall call : calls) {
+            if (call.op().isSessionRead() && call.outcome().kind() == CallOutcome.Kind.ROLLED_BACK) {
+                all.addAll(reportedBy(call));
+            }
+        }
+        return sorted(all, Comparator.comparingLong(ReportedRollback::at));
     }
 
     /** How many acknowledged writes to a key the client has reported as lost. */
     long reportedLost(Key key) {
-        return lost.getOrDefault(key.name(), 0L);
-    }
-
-    /** The promises that the client declined at its start, each with its reason. */
-    Map<Promise, String> unkept() {
-        return unkept;
+        return reports.lost().getOrDefault(key.name(), 0L);
     }
 
     boolean claims(Promise promise) {
-        return !unkept.containsKey(promise);
-    }
-
-    /** Whether the client reports durable writes that too few replicas hold. */
-    boolean reportsUnconfirmed() {
-        return reportsUnconfirmed;
+        return !reports.unkept().containsKey(promise);
     }
 
     /** Whether the client reported, after this write began, that the write's shard may have lost even fully replicated data. */
     boolean reportedEmptied(RecordedCall write) {
-        return emptied.stream()
+        return reports.emptied().stream()
                 .anyMatch(notice -> write.invoked() <= notice.at()
                         && placement.mayHold(notice.shard(), key(write).slot(), write.invoked(), notice.at()));
-    }
-
-    List<PrimaryChange> changes() {
-        return changes;
-    }
-
-    Map<Integer, long[]> finals() {
-        return finals;
-    }
-
-    ApplicationPauses pauses() {
-        return pauses;
-    }
-
-    /** Where the keys were. */
-    Placement placement() {
-        return placement;
     }
 
     /** Whether the fault emptied a shard that may have held the write's key, after the write had begun. */

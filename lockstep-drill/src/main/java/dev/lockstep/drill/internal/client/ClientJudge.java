@@ -33,12 +33,7 @@ final class ClientJudge {
             long lengthNanos,
             boolean replicaWasUp,
             @Nullable String problem,
-            boolean behindAddress) {
-
-        Conditions(List<FaultWindow> faults, long lengthNanos, boolean replicaWasUp, @Nullable String problem) {
-            this(faults, lengthNanos, replicaWasUp, problem, false);
-        }
-    }
+            boolean behindAddress) {}
 
     /**
      * Judges one client.
@@ -50,7 +45,7 @@ final class ClientJudge {
         List<Finding> findings = Checker.all(conditions.faults()).stream()
                 .flatMap(checker -> checker.check(history).stream())
                 .filter(finding ->
-                        !isAllowed(finding.anomaly(), history.unkept().keySet()))
+                        !isAllowed(finding.anomaly(), history.reports().unkept().keySet()))
                 .sorted(Comparator.comparing(Finding::anomaly))
                 .toList();
         Figures figures = Measurement.figures(history, conditions.lengthNanos(), readsByReplica);
@@ -61,7 +56,7 @@ final class ClientJudge {
                 findings,
                 figures,
                 Measurement.throughput(history, findings, conditions.lengthNanos()),
-                history.unkept());
+                history.reports().unkept());
     }
 
     private static Verdict verdict(

@@ -21,7 +21,6 @@ record ClientReports(
         boolean unconfirmed,
         Map<Promise, String> unkept)
         implements Serializable {
-    static final ClientReports NONE = new ClientReports(List.of(), Map.of(), List.of(), false);
 
     record Emptied(long at, int shard) implements Serializable {}
 
@@ -30,10 +29,5 @@ record ClientReports(
         lost = Map.copyOf(lost);
         emptied = List.copyOf(emptied);
         unkept = Map.copyOf(unkept);
-    }
-
-    /** For a client that is held to every promise. */
-    ClientReports(List<ReportedRollback> sessions, Map<String, Long> lost, List<Emptied> emptied, boolean unconfirmed) {
-        this(sessions, lost, emptied, unconfirmed, Map.of());
     }
 }

@@ -24,6 +24,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Lockstep under test, used only through its public API. */
@@ -107,33 +108,46 @@ final class LockstepSubject implements Subject {
         if (actor.boundNanos() > 0) {
             Consistency bounded = Consistency.boundedStaleness(Duration.ofNanos(actor.boundNanos()));
             View<String, String> view = cache.session().reading(bounded);
-            return views(view, view, view, NearCache.over(view, NEAR));
+            return views(view, view, view, NearCache.over(view, NEAR), null);
         }
         if (actor.session() == Actor.SHARED) {
-            return views(cache.primary(), cache.replica(), cache.session(), shared);
+            return views(cache.primary(), cache.replica(), cache.session(), shared, null);
         }
-        return new OwnSession(actor);
+        dev.lockstep.client.Session session = cache.newSession();
+        rollbackLog.began(session, actor.session(), context.clock().getAsLong());
+        return own(actor, session);
     }
 
     private Views views(
             View<String, String> primary,
             View<String, String> replica,
             View<String, String> session,
-            NearCache<String, String> near) {
+            NearCache<String, String> near,
+            @Nullable Supplier<Session> successor) {
         return asksForReplicas()
-                ? new Views(primary, replica, session, primary.writing(DURABLE), primary.writing(ONE), near)
-                : new Views(primary, replica, session, primary, primary, near);
+                ? new Views(primary, replica, session, primary.writing(DURABLE), primary.writing(ONE), near, successor)
+                : new Views(primary, replica, session, primary, primary, near, successor);
     }
 
-    /** Calls through the views of one session. */
+    /**
+     * Calls through the views of one session.
+     *
+     * @param successor hands the session over; null for a shared session
+     */
     private record Views(
             View<String, String> primary,
             View<String, String> replica,
             View<String, String> session,
             View<String, String> durable,
             View<String, String> toOne,
-            NearCache<String, String> near)
+            NearCache<String, String> near,
+            @Nullable Supplier<Session> successor)
             implements Session {
+
+        @Override
+        public Session handOver() {
+            return successor == null ? this : successor.get();
+        }
 
         @Override
         public void appendDurably(String key, String element) {
@@ -175,68 +189,20 @@ final class LockstepSubject implements Subject {
     }
 
     /** An actor's own session, which it may hand over to a new session through its token. */
-    private final class OwnSession implements Session {
-        private final Actor actor;
-        private dev.lockstep.client.Session session = cache.newSession();
-        private Views views;
-
-        OwnSession(Actor actor) {
-            this.actor = actor;
-            rollbackLog.began(session, actor.session(), context.clock().getAsLong());
-            this.views = views();
-        }
-
-        private Views views() {
-            OnRollback choice = actor.thread() % 4 == 3 ? OnRollback.FAIL : OnRollback.REPORT;
-            View<String, String> own = session.session().onRollback(choice);
-            return LockstepSubject.this.views(
-                    session.primary().onRollback(choice),
-                    session.replica().onRollback(choice),
-                    own,
-                    NearCache.over(own, NEAR));
-        }
-
-        @Override
-        public void handOver() {
+    private Session own(Actor actor, dev.lockstep.client.Session session) {
+        OnRollback choice = actor.thread() % 4 == 3 ? OnRollback.FAIL : OnRollback.REPORT;
+        View<String, String> view = session.session().onRollback(choice);
+        NearCache<String, String> near = NearCache.over(view, NEAR);
+        Supplier<Session> successor = () -> {
             SessionToken token = SessionToken.parse(session.token().toString());
             long begins = context.clock().getAsLong();
             dev.lockstep.client.Session next = cache.newSession(token);
             rollbackLog.ended(session, context.clock().getAsLong());
             rollbackLog.began(next, actor.session(), begins);
-            session = next;
-            views.near().close();
-            views = views();
-        }
-
-        @Override
-        public void set(String key, String value) {
-            views.set(key, value);
-        }
-
-        @Override
-        public @Nullable String get(String key, Op how) {
-            return views.get(key, how);
-        }
-
-        @Override
-        public long increment(String key) {
-            return views.increment(key);
-        }
-
-        @Override
-        public void append(String key, String element) {
-            views.append(key, element);
-        }
-
-        @Override
-        public void appendDurably(String key, String element) {
-            views.appendDurably(key, element);
-        }
-
-        @Override
-        public void appendToOne(String key, String element) {
-            views.appendToOne(key, element);
-        }
+            near.close();
+            return own(actor, next);
+        };
+        return views(session.primary().onRollback(choice), session.replica().onRollback(choice), view, near, successor);
     }
 
     @Override

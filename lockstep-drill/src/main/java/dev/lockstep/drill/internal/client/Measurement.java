@@ -42,7 +42,7 @@ final class Measurement {
                 history.rollbacks().size(),
                 times(history, lengthNanos, op -> !op.isRead()),
                 times(history, lengthNanos, Op::isRead),
-                history.reportsUnconfirmed() ? unconfirmed : -1);
+                history.reports().unconfirmed() ? unconfirmed : -1);
     }
 
     private static boolean isUnconfirmed(RecordedCall call) {

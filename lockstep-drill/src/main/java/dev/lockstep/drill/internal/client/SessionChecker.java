@@ -73,6 +73,7 @@ final class SessionChecker implements Checker {
         private final LateWrites late;
         private final boolean reportsLosses;
         private final List<RecordedCall> byReturn;
+        private final List<ReportedRollback> rollbacks;
         private final Map<SessionKey, Floor> floors = new HashMap<>();
         private final Map<Scope, Long> lastRollback = new HashMap<>();
         private final List<Violation> violations = new ArrayList<>();
@@ -85,6 +86,7 @@ final class SessionChecker implements Checker {
             this.late = new LateWrites(history);
             this.reportsLosses = history.claims(Promise.LOSSES_REPORTED);
             this.byReturn = history.callsByReturn();
+            this.rollbacks = history.rollbacks();
         }
 
         void check(RecordedCall read) {
@@ -140,7 +142,7 @@ final class SessionChecker implements Checker {
         }
 
         private void advanceTo(long now) {
-            List<ReportedRollback> rollbacks = history.rollbacks();
+
             for (;
                     nextRollback < rollbacks.size()
                             && rollbacks.get(nextRollback).at() <= now;
@@ -186,7 +188,7 @@ final class SessionChecker implements Checker {
         }
 
         private boolean isRollbackReportedDuring(RecordedCall read, Floor floor) {
-            List<ReportedRollback> rollbacks = history.rollbacks();
+
             for (int i = nextRollback; i < rollbacks.size() && rollbacks.get(i).at() <= read.returned(); i++) {
                 if (rollbacks.get(i).session() == read.actor().session()
                         && concerns(rollbacks.get(i), history.key(read), floor, read.returned())) {

@@ -103,7 +103,9 @@ interface Subject extends AutoCloseable {
             append(key, element);
         }
 
-        /** Continues from what the session has seen as another process would, if the client can. */
-        default void handOver() {}
+        /** Returns a session that continues from what this one has seen, as another process would; this one if the client has none. */
+        default Session handOver() {
+            return this;
+        }
     }
 }

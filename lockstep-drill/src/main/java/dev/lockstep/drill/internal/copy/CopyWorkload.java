@@ -37,10 +37,6 @@ final class CopyWorkload {
     private final @Nullable KnownValues knownValues;
     private long serial;
 
-    CopyWorkload(boolean tagged, long seed, int source) {
-        this(tagged, seed, source, null);
-    }
-
     /**
      * @param tagged whether keys of one group are to share a slot
      * @param source the number of the source within the drill, from 0; sources share some keys, but with different values

@@ -29,8 +29,6 @@ public final class DatabaseFaultTable {
 
     record Row(String what, Target target, Action action) {}
 
-    private static final Runnable NOTHING = () -> {};
-
     private DatabaseFaultTable() {}
 
     /** What happens, in a few words. */
@@ -49,7 +47,7 @@ public final class DatabaseFaultTable {
             case SWITCHOVER ->
                 ofDatabase("database switched over", it -> it.database().switchOver(it.seed(), it.clock()));
             case STALE_ADDRESS ->
-                new Row("led to the former primary of the database", Target.NONE, (it, pod) -> NOTHING);
+                new Row("led to the former primary of the database", Target.NONE, (it, pod) -> () -> {});
             case STOP_POD ->
                 new Row("stopped", Target.POD, (it, pod) -> it.pods().get(pod).stop());
             case CUT_POD_REDIS ->
@@ -66,7 +64,7 @@ public final class DatabaseFaultTable {
         return new Row(what, Target.DATABASE, (context, pod) -> {
             fault.accept(context);
             context.pods().hurry();
-            return NOTHING;
+            return () -> {};
         });
     }
 

@@ -60,10 +60,7 @@ final class Pods implements AutoCloseable {
             Pod<CacheProgram, Status> pod = new Pod<>(number, CacheProgram.class, SMALL_JVM);
             pods.add(pod);
             CacheProgram.Setup setup = database.setupOf(number, seed, all, redis);
-            connected.add(pod.order(application -> {
-                application.connect(setup);
-                return true;
-            }));
+            connected.add(pod.command(program -> program.connect(setup)));
             if (isOlder(pod)) {
                 await(connected);
             }
@@ -73,43 +70,31 @@ final class Pods implements AutoCloseable {
 
     /** As {@link CacheProgram#start}. */
     void start(long origin, List<String> tags) throws InterruptedException {
-        await(orderAll(application -> {
-            application.start(origin, tags);
-            return true;
-        }));
+        await(commandAll(program -> program.start(origin, tags)));
     }
 
     /** As {@link CacheRun#hurry}. Does not wait. */
     void hurry() {
-        var unused = orderAll(application -> {
-            application.hurry();
-            return true;
-        });
+        var unused = commandAll(CacheProgram::hurry);
     }
 
     /** As {@link CacheRun#rush}, in all pods but one. Does not wait. */
     void rushBeside(int pod, boolean now) {
         for (Pod<CacheProgram, Status> other : pods) {
             if (other.number() != pod) {
-                var unused = other.order(application -> {
-                    application.rush(now);
-                    return true;
-                });
+                var unused = other.command(program -> program.rush(now));
             }
         }
     }
 
     /** Ends the readers and writers, reads each row once more, and fetches all records. */
     void finish() throws InterruptedException {
-        await(orderAll(application -> {
-            application.settle();
-            return true;
-        }));
-        logs = await(orderAll(CacheProgram::logs));
+        await(commandAll(CacheProgram::settle));
+        logs = await(pods.stream().map(pod -> pod.order(CacheProgram::logs)).toList());
     }
 
-    private <T> List<CompletableFuture<T>> orderAll(PodMain.Order<CacheProgram, T> order) {
-        return pods.stream().map(pod -> pod.order(order)).toList();
+    private List<CompletableFuture<Boolean>> commandAll(PodMain.Command<CacheProgram> command) {
+        return pods.stream().map(pod -> pod.command(command)).toList();
     }
 
     private static <T> List<T> await(List<CompletableFuture<T>> replies) throws InterruptedException {

@@ -14,9 +14,6 @@ import org.jspecify.annotations.Nullable;
 /** One running fault, with the servers that it strikes. {@link FaultTable} says how it begins and is healed. */
 final class FaultRun {
 
-    /** The healing of a fault that ends by itself. */
-    private static final Runnable NOTHING = () -> {};
-
     private final FaultContext context;
     private final Fault fault;
     private final int shard;
@@ -25,7 +22,7 @@ final class FaultRun {
     private final List<LocalServer> servers = new ArrayList<>();
     private volatile String name = "a replica";
     private CompletableFuture<?> background = CompletableFuture.completedFuture(null);
-    private Runnable healing = NOTHING;
+    private Runnable healing = () -> {};
 
     private FaultRun(FaultContext context, Fault fault) {
         this.context = context;
@@ -113,7 +110,7 @@ final class FaultRun {
             thread.setDaemon(true);
             thread.start();
         });
-        return NOTHING;
+        return () -> {};
     }
 
     /** Whether the shard has changed its primary since the fault began. */

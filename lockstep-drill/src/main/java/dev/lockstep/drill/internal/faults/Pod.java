@@ -42,7 +42,7 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
      */
     public Pod(int number, Class<P> program, String... options) {
         this.number = number;
-        this.process = LocalProcess.start(folder -> command(program, folder, options));
+        this.process = LocalProcess.start(folder -> commandLine(program, folder, options));
         try {
             orders = new ObjectOutputStream(process.input());
         } catch (IOException e) {
@@ -55,7 +55,7 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
     }
 
     /** The JVM's own messages must stay off stdout. The clients get the system properties that they would have had here. */
-    private static List<String> command(Class<?> program, Path folder, String... options) {
+    private static List<String> commandLine(Class<?> program, Path folder, String... options) {
         List<String> command = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-XX:+ExitOnOutOfMemoryError",
@@ -114,6 +114,14 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
                 throw new IllegalStateException(answer.failure());
             }
             return (T) answer.value();
+        });
+    }
+
+    /** As {@link #order}, for work without a result. */
+    public CompletableFuture<Boolean> command(PodMain.Command<P> command) {
+        return order(program -> {
+            command.carryOut(program);
+            return true;
         });
     }
 

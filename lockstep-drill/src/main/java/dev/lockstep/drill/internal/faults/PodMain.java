@@ -30,6 +30,11 @@ public final class PodMain<P extends PodMain.Program<?>> {
         T carryOut(P program) throws Exception;
     }
 
+    /** An order that has no result. */
+    public interface Command<P> extends Serializable {
+        void carryOut(P program) throws Exception;
+    }
+
     /** @param failure why the order failed; null if it did not */
     record Reply(@Nullable Object value, @Nullable String failure) implements Serializable {}
 

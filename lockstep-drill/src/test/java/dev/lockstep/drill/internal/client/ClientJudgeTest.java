@@ -38,7 +38,8 @@ class ClientJudgeTest {
     }
 
     private static Verdict verdict(Script script, long readsByReplica, @Nullable String problem) {
-        ClientJudge.Conditions around = new ClientJudge.Conditions(List.of(FAULT), Script.millis(1_000), true, problem);
+        ClientJudge.Conditions around =
+                new ClientJudge.Conditions(List.of(FAULT), Script.millis(1_000), true, problem, false);
         return ClientJudge.judge("client", List.of(), script.history(), around, readsByReplica)
                 .verdict();
     }

@@ -120,13 +120,14 @@ public final class MadeUpDrill {
                         new Actor(0, 0, 0), Op.APPEND_DURABLE, 32, at, at, at + 300_000_000, Script.UNCONFIRMED));
             }
         }
-        ClientReports reports = new ClientReports(List.of(), Map.of(), List.of(), asks);
-        ClientHistory history = new ClientHistory(keys, calls, reports, List.of(), finals, Placement.single());
+        ClientReports reports = new ClientReports(List.of(), Map.of(), List.of(), asks, Map.of());
+        ClientHistory history = new ClientHistory(
+                keys, calls, reports, List.of(), finals, Placement.single(), new ApplicationPauses(List.of()));
         return ClientJudge.judge(
                 name,
                 List.of("timeout 5s", "socketTimeout 500ms"),
                 history,
-                new ClientJudge.Conditions(faults, LENGTH, true, null),
+                new ClientJudge.Conditions(faults, LENGTH, true, null, false),
                 12_345);
     }
 }

@@ -301,7 +301,13 @@ class NegativeControlIT {
         Object held = primary.command("GET", REGISTER.name());
         finals.put(REGISTER.id(), new long[] {WorkloadKeys.sequence(REGISTER, held == null ? null : held.toString())});
         return new ClientHistory(
-                KEYS.keys(), calls, new ClientReports(told, Map.of(), List.of(), false), changes, finals, placement);
+                KEYS.keys(),
+                calls,
+                new ClientReports(told, Map.of(), List.of(), false, Map.of()),
+                changes,
+                finals,
+                placement,
+                new ApplicationPauses(List.of()));
     }
 
     private static List<Anomaly> found(Checker checker, ClientHistory history) {

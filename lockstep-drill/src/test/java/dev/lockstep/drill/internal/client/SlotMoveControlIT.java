@@ -77,8 +77,14 @@ class SlotMoveControlIT {
                 client.shutdown(Duration.ZERO, Duration.ofSeconds(2));
             }
 
-            ClientHistory history =
-                    new ClientHistory(KEYS.keys(), calls, ClientReports.NONE, List.of(), Map.of(), placement);
+            ClientHistory history = new ClientHistory(
+                    KEYS.keys(),
+                    calls,
+                    new ClientReports(List.of(), Map.of(), List.of(), false, Map.of()),
+                    List.of(),
+                    Map.of(),
+                    placement,
+                    new ApplicationPauses(List.of()));
             assertThat(new SessionChecker()
                             .check(history).stream()
                                     .flatMap(finding -> finding.violations().stream())

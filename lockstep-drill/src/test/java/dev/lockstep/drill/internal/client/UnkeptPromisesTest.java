@@ -27,7 +27,8 @@ import org.junit.jupiter.api.Test;
 class UnkeptPromisesTest {
 
     private static ClientResult judged(Script script) {
-        ClientJudge.Conditions conditions = new ClientJudge.Conditions(List.of(), Script.millis(9_000), true, null);
+        ClientJudge.Conditions conditions =
+                new ClientJudge.Conditions(List.of(), Script.millis(9_000), true, null, false);
         return ClientJudge.judge("Lockstep", List.of(), script.history(), conditions, 0);
     }
 

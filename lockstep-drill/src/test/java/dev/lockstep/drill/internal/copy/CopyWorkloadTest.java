@@ -18,7 +18,7 @@ class CopyWorkloadTest {
     private static final int ENOUGH = 5_000;
 
     private static List<CopyWrite> writes(boolean tagged, long seed) {
-        CopyWorkload workload = new CopyWorkload(tagged, seed, 0);
+        CopyWorkload workload = new CopyWorkload(tagged, seed, 0, null);
         return Stream.generate(workload::next).limit(ENOUGH).toList();
     }
 
@@ -54,7 +54,7 @@ class CopyWorkloadTest {
     }
 
     private static Map<String, String> beginning(int source) {
-        CopyWorkload workload = new CopyWorkload(true, 7, source);
+        CopyWorkload workload = new CopyWorkload(true, 7, source, null);
         return IntStream.range(0, 10_000)
                 .mapToObj(workload::first)
                 .flatMap(List::stream)
@@ -70,7 +70,7 @@ class CopyWorkloadTest {
         assertThat(first.keySet()).anyMatch(key -> !second.containsKey(key));
         assertThat(second.keySet()).anyMatch(key -> !first.containsKey(key)).anyMatch(first::containsKey);
         assertThat(second).allSatisfy((key, value) -> assertThat(first.get(key)).isNotEqualTo(value));
-        CopyWorkload other = new CopyWorkload(true, 7, 1);
+        CopyWorkload other = new CopyWorkload(true, 7, 1, null);
         Set<String> pushed = writes(true, 7).stream()
                 .flatMap(write -> write.pushed().stream())
                 .collect(Collectors.toSet());
@@ -80,7 +80,7 @@ class CopyWorkloadTest {
 
     @Test
     void makesEveryConsumerBeforeItReads() {
-        CopyWorkload workload = new CopyWorkload(true, 7, 0);
+        CopyWorkload workload = new CopyWorkload(true, 7, 0, null);
         Set<String> made = IntStream.range(0, 1_000)
                 .mapToObj(workload::first)
                 .flatMap(List::stream)
