@@ -69,7 +69,7 @@ public record BackupListing(
         try {
             BackupFolder backup = BackupFolder.open(folder);
             return new BackupListing(
-                    BackupState.of(backup),
+                    backup.state(),
                     backup.periods().stream()
                             .map(one -> new Period(
                                     one.first().time(),

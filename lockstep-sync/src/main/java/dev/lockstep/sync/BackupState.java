@@ -52,25 +52,9 @@ public record BackupState(
      */
     public static BackupState of(Path folder) {
         try {
-            return of(BackupFolder.open(folder));
+            return BackupFolder.open(folder).state();
         } catch (OperatorNeededException e) {
             throw e.forUser();
         }
-    }
-
-    static BackupState of(BackupFolder backup) {
-        return new BackupState(
-                backup.deployment(),
-                backup.oldestTime(),
-                backup.latestTime(),
-                backup.named().stream()
-                        .filter(one -> one.incident() == null)
-                        .map(one -> new Moment(one.name(), one.moment().time()))
-                        .toList(),
-                backup.gaps().stream()
-                        .map(gap -> new Gap(gap.from(), gap.to(), gap.why()))
-                        .toList(),
-                backup.bytes(),
-                backup.damage());
     }
 }

@@ -1,19 +1,13 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.file.ServerFiles;
-import dev.lockstep.sync.internal.load.LoadFiles;
 import dev.lockstep.sync.internal.load.LoadOptions;
-import dev.lockstep.sync.internal.load.LoadReport;
 import dev.lockstep.sync.internal.load.LoadRun;
+import dev.lockstep.sync.internal.load.LoadSource;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
-import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.NetworkThreads;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.OptionalLong;
-import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 
 /**
@@ -29,54 +23,38 @@ import java.util.function.UnaryOperator;
  */
 public final class Load {
 
-    /** Finds the files, and reports those that it passes over. */
-    @FunctionalInterface
-    interface Search {
-        List<ServerFiles> find(Consumer<String> warnings);
-
-        /** What to do if some of them are damaged. */
-        default String advice(List<Path> damaged) {
-            return "Take another copy of the files, or load what is before the damage with --salvage";
-        }
-    }
-
-    private final Search search;
+    private final LoadSource source;
 
     private final Deployment target;
     private final CopyOptions options;
 
-    private final Way way;
+    private final LoadOptions loadOptions;
     private final LoadListener listener;
 
-    /**
-     * @param then a time in the past, if each key is to have as long to live as it had at that time
-     * @param areOneSource whether the files are those of one backup at most
-     */
-    private record Way(OptionalLong then, boolean areOneSource, boolean salvages, boolean allowsEviction) {}
-
-    private Load(Search search, Deployment target, CopyOptions options, Way way, LoadListener listener) {
-        this.search = search;
+    private Load(
+            LoadSource source, Deployment target, CopyOptions options, LoadOptions loadOptions, LoadListener listener) {
+        this.source = source;
         this.target = target;
         this.options = options;
-        this.way = way;
+        this.loadOptions = loadOptions;
         this.listener = listener;
     }
 
-    /** @param then a time in the past, if each key is to have as long to live as it had at that time */
-    static Load of(Search search, Deployment target, OptionalLong then) {
-        return of(search, target, new Way(then, true, false, false));
+    /** @param asOf a time in the past, if each key is to have as long to live as it had at that time */
+    static Load of(LoadSource source, Deployment target, OptionalLong asOf) {
+        return of(source, target, new LoadOptions(asOf, true, false, false));
     }
 
-    private static Load of(Search search, Deployment target, Way way) {
+    private static Load of(LoadSource source, Deployment target, LoadOptions loadOptions) {
         if (target.database() != 0) {
             throw new IllegalArgumentException("The target's URI names database " + target.database()
                     + "; leave that out, and use --map-database 0=" + target.database());
         }
         return new Load(
-                search,
+                source,
                 target,
                 new CopyOptions().with(first -> first.existing = Existing.FAIL),
-                way,
+                loadOptions,
                 LoadListener.NONE);
     }
 
@@ -104,9 +82,9 @@ public final class Load {
         /** @throws IllegalArgumentException if its URI names a database */
         public Load to(Deployment target) {
             return of(
-                    warnings -> LoadFiles.at(paths, warnings),
+                    LoadSource.at(paths),
                     target,
-                    new Way(OptionalLong.empty(), paths.size() == 1, false, false));
+                    new LoadOptions(OptionalLong.empty(), paths.size() == 1, false, false));
         }
     }
 
@@ -118,8 +96,7 @@ public final class Load {
      * @throws IllegalArgumentException if the copy gets a name, or several databases become one
      */
     public Load with(UnaryOperator<SyncSettings> setters) {
-        // The setters belong to the settings of a copy, which need a source. The load passes its target, and takes no
-        // source back.
+        // These settings need a source. A load passes its target, and never reads it back as one.
         SyncSettings next = setters.apply(new SyncSettings(target, target, options));
         if (next.selection().own().isNamed()) {
             throw new IllegalArgumentException(
@@ -129,13 +106,12 @@ public final class Load {
             throw new IllegalArgumentException("--map-database makes one database of several, whose keys could meet."
                     + " Choose one of them with --databases");
         }
-        return new Load(search, next.target(), next.options(), way, listener);
+        return new Load(source, next.target(), next.options(), loadOptions, listener);
     }
 
     /** Loads each server's data up to its first damage. If not set, a damaged file ends the load before it changes anything. */
     public Load salvage(boolean salvage) {
-        return new Load(
-                search, target, options, new Way(way.then, way.areOneSource, salvage, way.allowsEviction), listener);
+        return new Load(source, target, options, loadOptions.withSalvage(salvage), listener);
     }
 
     /**
@@ -143,11 +119,11 @@ public final class Load {
      * not set, an eviction fails the load.
      */
     public Load allowEviction(boolean allow) {
-        return new Load(search, target, options, new Way(way.then, way.areOneSource, way.salvages, allow), listener);
+        return new Load(source, target, options, loadOptions.withEviction(allow), listener);
     }
 
     public Load listener(LoadListener events) {
-        return new Load(search, target, options, way, events);
+        return new Load(source, target, options, loadOptions, events);
     }
 
     /**
@@ -158,37 +134,11 @@ public final class Load {
      * @throws InterruptedException if the thread is interrupted; the listener is warned if the target holds a part of the data
      */
     public LoadResult run() throws InterruptedException {
-        return run(true);
+        return new LoadRun(options, loadOptions, listener).run(source, target, true);
     }
 
     /** As {@link #run}, but changes no data. It holds the target's lease meanwhile. */
     public LoadResult check() throws InterruptedException {
-        return run(false);
-    }
-
-    private LoadOptions choices() {
-        LoadOptions.Present present = switch (options.existing) {
-            case FAIL -> LoadOptions.Present.NONE;
-            case REPLACE -> LoadOptions.Present.REMOVED;
-            case WIPE -> LoadOptions.Present.FLUSHED;
-            case KEEP -> LoadOptions.Present.KEPT;
-        };
-        return new LoadOptions(present, way.then, way.allowsEviction, way.areOneSource);
-    }
-
-    private LoadResult run(boolean loads) throws InterruptedException {
-        LoadReport report = new LoadReport(listener, System::nanoTime);
-        try (NetworkThreads threads = NetworkThreads.start();
-                ServerAccess access = ServerAccess.open(target, threads, "lockstep-target");
-                LoadFiles files = new LoadFiles(search.find(report::warn), report)) {
-            files.read();
-            if (!way.salvages && !files.damage().isEmpty()) {
-                throw new OperatorNeededException(String.join(".\n", files.damage()) + ".\nThe target is unchanged. "
-                        + search.advice(files.damaged()));
-            }
-            return new LoadRun(options, files, report, choices()).run(access, loads);
-        } catch (OperatorNeededException e) {
-            throw e.forUser();
-        }
+        return new LoadRun(options, loadOptions, listener).run(source, target, false);
     }
 }

@@ -2,23 +2,16 @@ package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.MomentChoice;
-import dev.lockstep.sync.internal.archive.PlainFolder;
 import dev.lockstep.sync.internal.archive.RestorePoint;
-import dev.lockstep.sync.internal.file.ServerFiles;
-import dev.lockstep.sync.internal.file.SoundData;
-import dev.lockstep.sync.internal.load.LoadFiles;
-import dev.lockstep.sync.internal.load.LoadReport;
+import dev.lockstep.sync.internal.load.RestoreSource;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.SlotRange;
 import java.nio.file.Path;
 import java.time.Instant;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
@@ -33,13 +26,10 @@ import java.util.function.Function;
  */
 public final class Restore {
 
-    private final RestorePoint cut;
+    private final RestoreSource source;
 
-    private final BackupFolder backup;
-
-    private Restore(BackupFolder backup, RestorePoint cut) {
-        this.backup = backup;
-        this.cut = cut;
+    private Restore(RestoreSource source) {
+        this.source = source;
     }
 
     /** The latest moment. It is refused if damage may hide a later one. */
@@ -109,7 +99,7 @@ public final class Restore {
         private Restore choose(Function<MomentChoice, RestorePoint> choice) {
             try {
                 BackupFolder backup = BackupFolder.open(folder);
-                return new Restore(backup, new MomentChoice(backup, salvages).make(choice));
+                return new Restore(new RestoreSource(backup, new MomentChoice(backup, salvages).make(choice)));
             } catch (OperatorNeededException e) {
                 throw e.forUser();
             }
@@ -118,22 +108,22 @@ public final class Restore {
 
     /** Empty for a moment. After a {@link Choice#salvage} without one, a sentence for each part that is missing: the shards are of different times. */
     public List<String> leftOut() {
-        return cut.salvaged();
+        return source.point().salvaged();
     }
 
     /** By the clock of the machine that made the backup. */
     public Instant time() {
-        return cut.time();
+        return source.point().time();
     }
 
     /** Whether all shards were in this state at once. If not, each was in its state a few milliseconds before {@link #time}. */
     public boolean isExact() {
-        return cut.exact();
+        return source.point().exact();
     }
 
     /** Empty for a moment by the clock. */
     public Optional<String> name() {
-        return Optional.ofNullable(cut.name());
+        return Optional.ofNullable(source.point().name());
     }
 
     /**
@@ -147,22 +137,11 @@ public final class Restore {
 
     /** As {@link #to}, but each key and hash field has as long to live as it had at the moment. */
     public Load asThenTo(Deployment target) {
-        return load(target, OptionalLong.of(cut.time().toEpochMilli()));
+        return load(target, OptionalLong.of(source.point().time().toEpochMilli()));
     }
 
-    private Load load(Deployment target, OptionalLong then) {
-        Load.Search search = new Load.Search() {
-            @Override
-            public List<ServerFiles> find(Consumer<String> warnings) {
-                return cut.files(warnings);
-            }
-
-            @Override
-            public String advice(List<Path> damaged) {
-                return MomentChoice.advice(backup, damaged, cut.time());
-            }
-        };
-        return Load.of(search, target, then).salvage(!cut.salvaged().isEmpty());
+    private Load load(Deployment target, OptionalLong asOf) {
+        return Load.of(source, target, asOf).salvage(!source.point().salvaged().isEmpty());
     }
 
     /**
@@ -179,23 +158,9 @@ public final class Restore {
      * @throws SyncException if a file of the backup is damaged, or the folder cannot be written; it is empty then
      */
     public List<ServerFolder> into(Path folder, LoadListener listener) throws InterruptedException {
-        LoadReport report = new LoadReport(listener, System::nanoTime);
-        try (LoadFiles files = new LoadFiles(cut.files(report::warn), report)) {
-            files.read();
-            if (!files.damage().isEmpty()) {
-                throw new SyncException(String.join(".\n", files.damage()) + ".\n"
-                        + MomentChoice.advice(backup, files.damaged(), cut.time()));
-            }
-            Map<String, SoundData> shards = new LinkedHashMap<>();
-            cut.shards()
-                    .forEach(shard -> shards.put(shard.name(), files.servers().get(shards.size())));
-            report.begin(LoadListener.Phase.LOAD, files.bytes());
-            PlainFolder.write(shards, folder, report::advance);
-            return cut.shards().stream()
-                    .map(shard -> new ServerFolder(folder.resolve(shard.name()), SlotRange.text(shard.slots())))
-                    .toList();
-        } catch (OperatorNeededException e) {
-            throw e.forUser();
-        }
+        source.writeInto(folder, listener);
+        return source.point().shards().stream()
+                .map(shard -> new ServerFolder(folder.resolve(shard.name()), SlotRange.text(shard.slots())))
+                .toList();
     }
 }

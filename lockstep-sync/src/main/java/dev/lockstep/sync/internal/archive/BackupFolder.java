@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.archive;
 
+import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.BackupState.Gap;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
@@ -119,14 +120,18 @@ public final class BackupFolder {
                 "The backup in " + folder + " cannot be read: " + e + ". Only the user who made it may read it", e);
     }
 
-    /** As {@link MomentChoice#latest}. */
-    public RestorePoint latest() {
-        return new MomentChoice(this, false).latest();
-    }
-
-    /** The deployment's name, without secrets. */
-    public String deployment() {
-        return files.head.deployment();
+    public BackupState state() {
+        return new BackupState(
+                files.head.deployment(),
+                oldestTime(),
+                latestTime(),
+                timeline.exact()
+                        .map(exact -> new BackupState.Moment(
+                                exact.file().name(), exact.last().time()))
+                        .toList(),
+                gaps(),
+                bytes(),
+                damage());
     }
 
     /** How long moments are kept; empty if the folder does not know. */
@@ -250,7 +255,7 @@ public final class BackupFolder {
     }
 
     /** The size of all files, now. */
-    public long bytes() {
+    private long bytes() {
         long[] sum = {0};
         try {
             Files.walkFileTree(folder.toRealPath(), new SimpleFileVisitor<>() {

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>All expiry times are provisional, since the commands were written when the keys had not expired.
  */
-public final class FileCommands implements AutoCloseable {
+final class FileCommands implements AutoCloseable {
 
     /* No application reads these keys yet, and after a failure the caller loads all files again. So this class needs no transactions
      * and no checkpoints. */
@@ -42,7 +42,7 @@ public final class FileCommands implements AutoCloseable {
      * @param rehearsal null to send the commands
      * @param mayLackKeys whether the target may have evicted a key that a command needs
      */
-    public FileCommands(
+    FileCommands(
             TargetNodes primaries,
             CopyContext context,
             Selection selection,
@@ -62,8 +62,7 @@ public final class FileCommands implements AutoCloseable {
      * @param renamed the command's name at the target; null if it has its own
      * @throws OperatorNeededException if the target cannot do what the command does
      */
-    public void apply(Unit unit, int index, byte @Nullable [] renamed)
-            throws RetryLaterException, InterruptedException {
+    void apply(Unit unit, int index, byte @Nullable [] renamed) throws RetryLaterException, InterruptedException {
         place = unit.from();
         for (Plan.Step step : planner.plan(unit, index, renamed != null).steps()) {
             if (step instanceof Plan.Step.Local local) {
@@ -99,7 +98,7 @@ public final class FileCommands implements AutoCloseable {
     }
 
     /** Sends a command as it is. */
-    public void forward(Unit unit, int slot, int database, CommandWords words)
+    void forward(Unit unit, int slot, int database, CommandWords words)
             throws RetryLaterException, InterruptedException {
         if (rehearsal == null) {
             writer(slot).command(unit.from(), database, words);
@@ -113,7 +112,7 @@ public final class FileCommands implements AutoCloseable {
     }
 
     /** Waits until the target has answered all commands, and selects database 0 again. */
-    public void end() throws RetryLaterException, InterruptedException {
+    void end() throws RetryLaterException, InterruptedException {
         for (SnapshotWriter writer : writers.values()) {
             writer.end(place);
         }

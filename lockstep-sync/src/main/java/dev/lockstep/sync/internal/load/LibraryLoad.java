@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.load;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
+import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
@@ -30,15 +31,15 @@ final class LibraryLoad {
     private static final String OF_NO_LIBRARY = "Missing library metadata";
 
     private final CopyContext context;
-    private final LoadOptions.Present present;
+    private final Existing existing;
     private Map<String, byte[]> wanted = new LinkedHashMap<>();
 
     /** How FUNCTION RESTORE treats the target's libraries; null to leave it out. */
     private @Nullable String policy;
 
-    LibraryLoad(CopyContext context, LoadOptions.Present present) {
+    LibraryLoad(CopyContext context) {
         this.context = context;
-        this.present = present;
+        this.existing = context.options().existing;
     }
 
     /**
@@ -69,11 +70,11 @@ final class LibraryLoad {
             return;
         }
         Map<String, byte[]> others = new LinkedHashMap<>(there == null ? Map.of() : there);
-        if (present == LoadOptions.Present.KEPT) {
+        if (existing == Existing.KEEP) {
             checkMissing(primaries, others);
             return;
         }
-        boolean isExact = present != LoadOptions.Present.NONE;
+        boolean isExact = existing != Existing.FAIL;
         String refusal = wanted.isEmpty() && (!isExact || others.isEmpty())
                 ? null
                 : trial(primaries, isExact ? Map.of() : others, wanted);

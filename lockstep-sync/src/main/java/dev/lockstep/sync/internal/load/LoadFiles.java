@@ -2,38 +2,26 @@ package dev.lockstep.sync.internal.load;
 
 import dev.lockstep.sync.LoadListener;
 import dev.lockstep.sync.LoadResult;
-import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.file.Damage;
-import dev.lockstep.sync.internal.file.FileSearch;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.file.SoundData;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.Consumer;
 
 /** The files of a load, open from the search for damage to its end. Confined to one thread. */
-public final class LoadFiles implements AutoCloseable {
+final class LoadFiles implements AutoCloseable {
 
     private final List<SoundData> servers;
     private final LoadReport report;
 
-    public LoadFiles(List<ServerFiles> servers, LoadReport report) {
+    LoadFiles(List<ServerFiles> servers, LoadReport report) {
         this.servers = servers.stream().map(SoundData::new).toList();
         this.report = report;
     }
 
-    /** The files of the servers at these paths. Of a backup, those of its latest moment. */
-    public static List<ServerFiles> at(List<Path> paths, Consumer<String> warnings) {
-        return paths.stream()
-                .flatMap(path -> BackupFolder.isOne(path)
-                        ? BackupFolder.open(path).latest().files(warnings).stream()
-                        : new FileSearch(warnings).at(path).stream())
-                .toList();
-    }
-
     /** Reads each server's files up to their first damage. */
-    public void read() throws InterruptedException {
+    void read() throws InterruptedException {
         report.begin(LoadListener.Phase.READ, 0);
         for (SoundData server : servers) {
             server.read(report::advance);
@@ -41,7 +29,7 @@ public final class LoadFiles implements AutoCloseable {
         }
     }
 
-    public List<Path> damaged() {
+    List<Path> damaged() {
         return servers.stream()
                 .map(SoundData::damage)
                 .filter(Objects::nonNull)
@@ -49,11 +37,11 @@ public final class LoadFiles implements AutoCloseable {
                 .toList();
     }
 
-    public List<SoundData> servers() {
+    List<SoundData> servers() {
         return servers;
     }
 
-    public List<String> damage() {
+    List<String> damage() {
         return servers.stream()
                 .map(SoundData::damage)
                 .filter(Objects::nonNull)
@@ -61,7 +49,7 @@ public final class LoadFiles implements AutoCloseable {
                 .toList();
     }
 
-    public long bytes() {
+    long bytes() {
         return servers.stream().mapToLong(SoundData::bytes).sum();
     }
 

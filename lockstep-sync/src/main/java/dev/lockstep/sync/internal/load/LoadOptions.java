@@ -3,22 +3,18 @@ package dev.lockstep.sync.internal.load;
 import java.util.OptionalLong;
 
 /**
- * How the files are loaded.
+ * The options of a load that a copy does not have.
  *
- * @param then a time in the past, if each key is to have as long to live as it had at that time
+ * @param asOf a time in the past, if each key is to have as long to live as it had at that time
  * @param areOneSource whether servers whose files name slots are the shards of one backup
  */
-public record LoadOptions(Present present, OptionalLong then, boolean allowsEviction, boolean areOneSource) {
+public record LoadOptions(OptionalLong asOf, boolean areOneSource, boolean salvages, boolean allowsEviction) {
 
-    /** What the caller does about the selected keys that the target has. */
-    public enum Present {
-        /** It has made sure that there are none. */
-        NONE,
-        /** It removes them between the check and the load. */
-        REMOVED,
-        /** It flushes all databases then. */
-        FLUSHED,
-        /** Nothing: they stay as they are, and applications may write them. */
-        KEPT
+    public LoadOptions withSalvage(boolean salvage) {
+        return new LoadOptions(asOf, areOneSource, salvage, allowsEviction);
+    }
+
+    public LoadOptions withEviction(boolean allow) {
+        return new LoadOptions(asOf, areOneSource, salvages, allow);
     }
 }

@@ -5,30 +5,27 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongSupplier;
 
 /** Tells a {@link LoadListener} of the progress and the warnings of a load. Confined to one thread. */
-public final class LoadReport {
+final class LoadReport {
 
     private static final long EVERY = TimeUnit.MILLISECONDS.toNanos(200);
     /** The texts of failed scripts could be endless. */
     private static final int MOST_WARNINGS = 100;
 
     private final LoadListener listener;
-    private final LongSupplier clock;
+
     private final Set<String> warnings = new LinkedHashSet<>();
     private LoadListener.Phase phase = LoadListener.Phase.READ;
     private long done;
     private long total;
     private long toldAt;
 
-    /** @param clock monotonic nanoseconds */
-    public LoadReport(LoadListener listener, LongSupplier clock) {
+    LoadReport(LoadListener listener) {
         this.listener = listener;
-        this.clock = clock;
     }
 
-    public void begin(LoadListener.Phase next, long bytes) {
+    void begin(LoadListener.Phase next, long bytes) {
         phase = next;
         total = bytes;
         done = 0;
@@ -36,9 +33,9 @@ public final class LoadReport {
     }
 
     /** Returns whether it has told the listener, which is a good time for other checks too. */
-    public boolean advance(long bytes) throws InterruptedException {
+    boolean advance(long bytes) throws InterruptedException {
         done += bytes;
-        if (clock.getAsLong() - toldAt < EVERY) {
+        if (System.nanoTime() - toldAt < EVERY) {
             return false;
         }
         if (Thread.interrupted()) {
@@ -49,17 +46,17 @@ public final class LoadReport {
     }
 
     private void tell() {
-        toldAt = clock.getAsLong();
+        toldAt = System.nanoTime();
         listener.progress(phase, done, total);
     }
 
-    public void warn(String text) {
+    void warn(String text) {
         if (warnings.size() < MOST_WARNINGS && warnings.add(text)) {
             listener.warning(text);
         }
     }
 
-    public List<String> warnings() {
+    List<String> warnings() {
         return List.copyOf(warnings);
     }
 }

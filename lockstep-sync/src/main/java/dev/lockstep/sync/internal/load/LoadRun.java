@@ -16,6 +16,8 @@ import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.internal.ErrorCode;
 import java.lang.ref.Reference;
 import java.time.Duration;
@@ -40,24 +42,37 @@ public final class LoadRun {
                     + " Load it again with --existing keep";
 
     private final CopyOptions options;
-    private final LoadFiles files;
-    private final LoadReport report;
     private final LoadOptions choices;
+    private final LoadReport report;
     private boolean changed;
 
-    public LoadRun(CopyOptions options, LoadFiles files, LoadReport report, LoadOptions choices) {
-        this.choices = choices;
+    public LoadRun(CopyOptions options, LoadOptions choices, LoadListener listener) {
         this.options = options;
-        this.files = files;
-        this.report = report;
+        this.choices = choices;
+        this.report = new LoadReport(listener);
     }
 
-    public LoadResult run(ServerAccess target, boolean loads) throws InterruptedException {
+    /** @param loads false to stop after the check */
+    public LoadResult run(LoadSource source, Deployment target, boolean loads) throws InterruptedException {
+        try (NetworkThreads threads = NetworkThreads.start();
+                ServerAccess access = ServerAccess.open(target, threads, "lockstep-target");
+                LoadFiles files = new LoadFiles(source.find(report::warn), report)) {
+            files.read();
+            if (!choices.salvages() && !files.damage().isEmpty()) {
+                throw new OperatorNeededException(String.join(".\n", files.damage()) + ".\nThe target is unchanged. "
+                        + source.advice(files.damaged()));
+            }
+            return checkAndLoad(files, access, loads);
+        } catch (OperatorNeededException e) {
+            throw e.forUser();
+        }
+    }
 
+    private LoadResult checkAndLoad(LoadFiles files, ServerAccess target, boolean loads) throws InterruptedException {
         CopyContext context =
                 new CopyContext(target, "files", options, report::warn, System::nanoTime, System::currentTimeMillis);
         try (LeaseKeeper keeper = LeaseKeeper.start(context)) {
-            TargetLoad load = new TargetLoad(context, files.servers(), choices);
+            TargetLoad load = new TargetLoad(context, files, choices);
             UnfinishedLoad unfinished;
             long keys;
             try (TargetNodes primaries = context.connect()) {
@@ -121,7 +136,7 @@ public final class LoadRun {
         if (options.existing == Existing.KEEP) {
             unfinished.checkForKeep();
         }
-        report.begin(LoadListener.Phase.CHECK, files.bytes());
+        report.begin(LoadListener.Phase.CHECK, load.files().bytes());
         byte[] reserve = new byte[RESERVE_BYTES];
         try {
             load.check(primaries, pulse(primaries, keeper));
@@ -138,7 +153,7 @@ public final class LoadRun {
             throws RetryLaterException, InterruptedException {
         for (int attempt = 1; ; attempt++) {
             try (TargetNodes primaries = attempt == 1 ? connect(context) : connectAtRest(context)) {
-                report.begin(LoadListener.Phase.LOAD, files.bytes());
+                report.begin(LoadListener.Phase.LOAD, load.files().bytes());
                 changed = true;
                 new TargetStore(primaries).forgetCopy(); // a stopped copy must not resume on other data
                 if (options.existing == Existing.WIPE) {
@@ -155,7 +170,7 @@ public final class LoadRun {
                 if (options.existing != Existing.KEEP) {
                     unfinished.end(primaries);
                 }
-                return files.result(expired, leave(primaries, keeper));
+                return load.files().result(expired, leave(primaries, keeper));
             } catch (RetryLaterException e) {
                 if (e.code() == ErrorCode.OOM) {
                     throw new OperatorNeededException(e.getMessage() + " Raise the target's maxmemory", e);

@@ -18,13 +18,13 @@ import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashMap;
-import java.util.LinkedHashSet;
-import java.util.List;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Takes a load's decisions on the files of one server for a target that can do everything. It needs no server. Serves once. */
 final class OfflineCheck {
@@ -36,15 +36,22 @@ final class OfflineCheck {
 
     private static final int MOST_WARNINGS = 20;
 
-    private final Set<String> warnings = new LinkedHashSet<>();
+    private final Consumer<String> warnings;
+    private final Set<String> warned = new HashSet<>();
     private final Map<RdbFormat, FilePlanner> planners = new HashMap<>();
     private final Map<String, byte[]> scripts = new HashMap<>();
     private final FileLibraries libraries = new FileLibraries();
     private final ProvisionalTimes keys = ProvisionalTimes.ofKeys();
     private final ProvisionalTimes fields = ProvisionalTimes.ofFields();
 
-    Findings run(SoundData server, ProgressSink pulse) throws InterruptedException {
-        List<String> damage = new ArrayList<>();
+    /** @param warnings learns of what only some targets take */
+    OfflineCheck(Consumer<String> warnings) {
+        this.warnings = warnings;
+    }
+
+    /** Why a load into any target would refuse these files, which have been read; null if it would not. */
+    @Nullable
+    String refusal(SoundData server, ProgressSink pulse) throws InterruptedException {
         try {
             for (SoundFile file : server.files()) {
                 if (file.hasSnapshot()) {
@@ -59,9 +66,9 @@ final class OfflineCheck {
             if (e instanceof OperatorNeededException refusal && e.getCause() instanceof OutOfMemoryError) {
                 throw refusal; // the check could not be made
             }
-            damage.add(String.valueOf(e.getMessage()));
+            return String.valueOf(e.getMessage());
         }
-        return new Findings(damage, List.copyOf(warnings));
+        return null;
     }
 
     private void snapshot(SoundFile file) throws RetryLaterException, InterruptedException {
@@ -107,8 +114,8 @@ final class OfflineCheck {
     }
 
     private void warn(String text) {
-        if (warnings.size() < MOST_WARNINGS) {
-            warnings.add(text);
+        if (warned.size() < MOST_WARNINGS && warned.add(text)) {
+            warnings.accept(text);
         }
     }
 }

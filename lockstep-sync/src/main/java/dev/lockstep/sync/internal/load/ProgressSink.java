@@ -4,7 +4,7 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 
 /** Learns how far a load is, and ends it by throwing if it must not go on. */
 @FunctionalInterface
-public interface ProgressSink {
+interface ProgressSink {
 
     /** So many more bytes of the files are done; 0 for other work. */
     void advance(long bytes) throws RetryLaterException, InterruptedException;

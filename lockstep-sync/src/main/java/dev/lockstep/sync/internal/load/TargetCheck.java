@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.load;
 
+import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.internal.apply.Rehearsal;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Effect;
@@ -28,7 +29,7 @@ final class TargetCheck implements Rehearsal {
 
     private final TargetNodes primaries;
     private final CopyContext context;
-    private final LoadOptions choices;
+
     private final TargetRights rights;
     private final TargetSizes sizes;
     private final TargetMemory room;
@@ -40,14 +41,14 @@ final class TargetCheck implements Rehearsal {
     private boolean walks;
     private boolean bringsKeys;
 
-    TargetCheck(TargetNodes primaries, CopyContext context, LoadOptions choices)
+    TargetCheck(TargetNodes primaries, CopyContext context, boolean allowsEviction)
             throws RetryLaterException, InterruptedException {
         this.primaries = primaries;
         this.context = context;
-        this.choices = choices;
+
         this.rights = new TargetRights(primaries, context);
         this.sizes = new TargetSizes(context);
-        this.room = new TargetMemory(primaries, context, choices);
+        this.room = new TargetMemory(primaries, context, allowsEviction);
         this.key = context.own().trial();
     }
 
@@ -156,15 +157,14 @@ final class TargetCheck implements Rehearsal {
      */
     void end(Expiries expiries, boolean stages) throws RetryLaterException, InterruptedException {
         onKeys("SET 1", "DEL", "HGETALL");
-        boolean flushes = choices.present() == LoadOptions.Present.FLUSHED;
+        boolean flushes = context.options().existing == Existing.WIPE;
         if (flushes) {
             rights.need("MULTI");
             rights.need("WAIT", "0", "1");
         }
         if (stages) {
             sweeps();
-        } else if (choices.present() == LoadOptions.Present.REMOVED
-                || (flushes && !rights.permit("FLUSHALL", "ASYNC"))) {
+        } else if (context.options().existing == Existing.REPLACE || (flushes && !rights.permit("FLUSHALL", "ASYNC"))) {
             scans();
             rights.end();
             if (!rights.permit("UNLINK", key)

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.load;
 
+import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.internal.apply.LargeValues;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.file.SoundData;
@@ -20,7 +21,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Checks and loads the sound data of some servers, one after another, into a target. Confined to one thread. */
-public final class TargetLoad {
+final class TargetLoad {
 
     /* The check is a rehearsal: the same code reads the same files and takes the same decisions, and only sends nothing. */
 
@@ -28,6 +29,7 @@ public final class TargetLoad {
     private static final Duration FREEING = Duration.ofMinutes(1);
 
     private final CopyContext context;
+    private final LoadFiles files;
     private final List<SoundData> servers;
     private final LoadOptions choices;
     private final boolean hasCommands;
@@ -37,22 +39,18 @@ public final class TargetLoad {
     private Staging staging = Staging.NONE;
     private @Nullable KeptKeys kept;
 
-    public TargetLoad(CopyContext context, List<SoundData> servers, LoadOptions choices) {
+    TargetLoad(CopyContext context, LoadFiles files, LoadOptions choices) {
         this.context = context;
-        this.servers = servers;
+        this.files = files;
+        this.servers = files.servers();
         this.choices = choices;
         this.hasCommands = servers.stream().anyMatch(server -> server.commands() > 0);
-        this.expiries = new Expiries(hasCommands, choices.then(), context.wallClock());
-        this.libraries = new LibraryLoad(context, choices.present());
+        this.expiries = new Expiries(hasCommands, choices.asOf(), context.wallClock());
+        this.libraries = new LibraryLoad(context);
     }
 
-    /**
-     * Takes those decisions of {@link #check} that need no target.
-     *
-     * @param server its files have been read
-     */
-    public static Findings checkAlone(SoundData server, ProgressSink pulse) throws InterruptedException {
-        return new OfflineCheck().run(server, pulse);
+    LoadFiles files() {
+        return files;
     }
 
     /**
@@ -60,10 +58,10 @@ public final class TargetLoad {
      *
      * @throws OperatorNeededException if the target cannot take something, or two servers hold the same key
      */
-    public void check(TargetNodes primaries, ProgressSink pulse) throws RetryLaterException, InterruptedException {
+    void check(TargetNodes primaries, ProgressSink pulse) throws RetryLaterException, InterruptedException {
         CommandNames names = new CommandNames(primaries.records().connection());
         BitSet shared = select(names, pulse);
-        staging = new Staging(primaries.isSharded(), choices.present() == LoadOptions.Present.KEPT, shared, false);
+        staging = new Staging(primaries.isSharded(), context.options().existing == Existing.KEEP, shared, false);
         if (staging.all()) {
             kept = new KeptKeys(context);
             kept.read(primaries, servers, names, pulse);
@@ -109,7 +107,7 @@ public final class TargetLoad {
     }
 
     private void rehearse(TargetNodes primaries, ProgressSink pulse) throws RetryLaterException, InterruptedException {
-        TargetCheck check = new TargetCheck(primaries, context, choices);
+        TargetCheck check = new TargetCheck(primaries, context, choices.allowsEviction());
         List<Map<String, byte[]>> codes = new ArrayList<>();
         for (SoundData server : servers) {
             codes.add(pass(primaries, server, check, pulse));
@@ -136,7 +134,7 @@ public final class TargetLoad {
     }
 
     /** Returns how many keys had expired. */
-    public long load(TargetNodes primaries, ProgressSink pulse) throws RetryLaterException, InterruptedException {
+    long load(TargetNodes primaries, ProgressSink pulse) throws RetryLaterException, InterruptedException {
         awaitFreeing(primaries, pulse);
         long evicted = evicted(primaries);
         removeLeftovers(primaries, pulse);
@@ -174,8 +172,7 @@ public final class TargetLoad {
     }
 
     /** Removes the keys that this load, or an earlier one, has left under private names. */
-    public void removeLeftovers(TargetNodes primaries, ProgressSink pulse)
-            throws RetryLaterException, InterruptedException {
+    void removeLeftovers(TargetNodes primaries, ProgressSink pulse) throws RetryLaterException, InterruptedException {
         new LargeValues(primaries, context.selection()).removeLeftovers(slot -> true);
         if (!staging.isNone()) {
             new StagedKeys(primaries, staging, pulse).remove();
@@ -186,7 +183,7 @@ public final class TargetLoad {
     private void awaitFreeing(TargetNodes primaries, ProgressSink pulse)
             throws RetryLaterException, InterruptedException {
         long since = context.now();
-        while (choices.present() != LoadOptions.Present.KEPT
+        while (context.options().existing != Existing.KEEP
                 && context.now() - since < FREEING.toNanos()
                 && primaries.facts().stream()
                         .anyMatch(server ->
@@ -218,7 +215,7 @@ public final class TargetLoad {
     }
 
     /** How many keys the target has in all its databases. */
-    public static long keys(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+    static long keys(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         return primaries.facts().stream()
                 .flatMap(server -> server.keys().values().stream())
                 .mapToLong(Long::longValue)

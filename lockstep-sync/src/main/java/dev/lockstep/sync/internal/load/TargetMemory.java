@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.load;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
+import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Effect;
 import dev.lockstep.sync.internal.key.SlotSets;
@@ -35,19 +36,19 @@ final class TargetMemory {
 
     private final TargetNodes primaries;
     private final CopyContext context;
-    private final LoadOptions choices;
+    private final boolean allowsEviction;
     private final Map<TargetNode, Node> limited = new HashMap<>();
     private long sourceUsed;
 
-    TargetMemory(TargetNodes primaries, CopyContext context, LoadOptions choices)
+    TargetMemory(TargetNodes primaries, CopyContext context, boolean allowsEviction)
             throws RetryLaterException, InterruptedException {
         this.primaries = primaries;
         this.context = context;
-        this.choices = choices;
+        this.allowsEviction = allowsEviction;
         for (TargetNode primary : primaries.all()) {
             ServerConnection node = primary.connection();
             ServerFacts facts = ServerFacts.of(primary.node(), node.ask("INFO"), Map.of());
-            boolean evicts = choices.allowsEviction() && facts.mayEvict();
+            boolean evicts = allowsEviction && facts.mayEvict();
             if (facts.text("maxmemory").isEmpty()) {
                 context.leftOut()
                         .accept("It could not be checked whether the data fit: " + primary.node()
@@ -120,7 +121,7 @@ final class TargetMemory {
     /** @throws OperatorNeededException if the data surely do not fit */
     void judge() throws RetryLaterException, InterruptedException {
         Map<TargetNode, Long> freed = freed();
-        boolean keeps = choices.present() == LoadOptions.Present.KEPT;
+        boolean keeps = context.options().existing == Existing.KEEP;
         for (Map.Entry<TargetNode, Node> each : limited.entrySet()) {
             ServerFacts facts = each.getValue().facts;
             MemoryNeed need = each.getValue().need;
@@ -138,7 +139,7 @@ final class TargetMemory {
                     need.likely(), isWhole ? sourceUsed / primaries.all().size() : 0);
             String has = facts.address() + " has room for " + size(likelyRoom) + " (maxmemory " + size(most)
                     + "). Raise its maxmemory, or select fewer keys"
-                    + (facts.mayEvict() && !choices.allowsEviction()
+                    + (facts.mayEvict() && !allowsEviction
                             ? ". For a cache that may lose keys, use --allow-eviction"
                             : "");
             // A server without that field is of another make, and may keep its data in any way.
@@ -148,7 +149,7 @@ final class TargetMemory {
             }
             if (likely > likelyRoom) {
                 String doubt = "The load may need " + size(likely) + " of memory, and " + has;
-                if (keeps && facts.mayEvict() && !choices.allowsEviction()) {
+                if (keeps && facts.mayEvict() && !allowsEviction) {
                     throw new OperatorNeededException(doubt + ". The server would evict keys that are to be kept");
                 }
                 context.leftOut().accept(doubt);
@@ -159,8 +160,8 @@ final class TargetMemory {
     /** About how many bytes each primary frees before the load. */
     private Map<TargetNode, Long> freed() throws RetryLaterException, InterruptedException {
         Map<TargetNode, Long> freed = new HashMap<>();
-        boolean isRemoved = choices.present() == LoadOptions.Present.REMOVED;
-        if (choices.present() == LoadOptions.Present.FLUSHED
+        boolean isRemoved = context.options().existing == Existing.REPLACE;
+        if (context.options().existing == Existing.WIPE
                 || (isRemoved && context.selection().isAll())) {
             limited.forEach((primary, node) -> freed.put(primary, node.facts.number("used_memory")));
         } else if (isRemoved && !limited.isEmpty()) {

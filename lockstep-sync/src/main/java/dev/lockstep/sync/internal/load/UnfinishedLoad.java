@@ -9,19 +9,19 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /** The key by which a target remembers that it holds a part of a load. Its value is the time, and the selection. Confined to one thread. */
-public final class UnfinishedLoad {
+final class UnfinishedLoad {
     private final CopyContext context;
     private final String key;
     /** Null if the target had none. */
     private final @Nullable String earlier;
 
-    public UnfinishedLoad(TargetNodes primaries, CopyContext context) throws RetryLaterException, InterruptedException {
+    UnfinishedLoad(TargetNodes primaries, CopyContext context) throws RetryLaterException, InterruptedException {
         this.context = context;
         this.key = primaries.own().unfinishedLoad();
         this.earlier = primaries.records().connection().askOrError("GET", key).string();
     }
 
-    public boolean wasThere() {
+    boolean wasThere() {
         return earlier != null;
     }
 
@@ -31,7 +31,7 @@ public final class UnfinishedLoad {
     }
 
     /** @throws OperatorNeededException if a load that keeps the target's keys would surely keep some of the earlier one */
-    public void checkForKeep() {
+    void checkForKeep() {
         String seen = "The load at " + earlier
                 + " has not finished. Its keys may have old values, and expiry times that are thousands of years too late";
         String accept = "DEL '" + key + "' at the target";
@@ -47,7 +47,7 @@ public final class UnfinishedLoad {
     }
 
     /** Call this before a load that writes under the real names. */
-    public void begin(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+    void begin(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         if (covers()) {
             Instant now = Instant.ofEpochMilli(context.wallClock().getAsLong());
             primaries.records().connection().ask("SET", key, now + " of " + context.selection());
@@ -55,7 +55,7 @@ public final class UnfinishedLoad {
     }
 
     /** Call this after such a load. */
-    public void end(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+    void end(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         if (covers()) {
             primaries.records().connection().ask("DEL", key);
         }

@@ -6,7 +6,7 @@ import dev.lockstep.sync.internal.file.FuzzTarget;
 import dev.lockstep.sync.internal.file.SoundData;
 import dev.lockstep.sync.internal.file.SoundFile;
 import dev.lockstep.sync.internal.load.FilePlanner;
-import dev.lockstep.sync.internal.load.TargetLoad;
+import dev.lockstep.sync.internal.load.OfflineChecks;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
@@ -36,7 +36,7 @@ final class IncrementFuzz {
 
     private static void read(byte[] input, Path folder) throws Exception {
         try (SoundData data = FuzzTarget.read(folder.resolve("a.aof"), input)) {
-            TargetLoad.checkAlone(data, more -> {});
+            OfflineChecks.refusal(data);
             FilePlanner cluster = planner(new TargetShape(true, 1), 12, Selection.ALL);
             FilePlanner older = planner(new TargetShape(false, 16), 9, SOME);
             SoundFile file = data.files().get(0);

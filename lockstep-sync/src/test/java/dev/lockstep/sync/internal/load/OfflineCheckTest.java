@@ -10,6 +10,7 @@ import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -20,7 +21,9 @@ class OfflineCheckTest {
     @TempDir
     Path folder;
 
-    private Findings check(String... lines) throws Exception {
+    private final List<String> warnings = new ArrayList<>();
+
+    private String refusal(String... lines) throws Exception {
         ByteBuf bytes = Unpooled.buffer();
         Arrays.stream(lines)
                 .forEach(line -> CommandWords.of(line.split(" ", -1)).writeTo(bytes));
@@ -28,38 +31,33 @@ class OfflineCheckTest {
         try (SoundData data = new SoundData(
                 new ServerFiles(file, List.of(new ServerFiles.Part(file, ServerFiles.Part.WHOLE, null)), null))) {
             data.read(read -> {});
-            return TargetLoad.checkAlone(data, read -> {});
+            return new OfflineCheck(warnings::add).refusal(data, read -> {});
         }
     }
 
     @Test
     void whatServersWriteIsSound() throws Exception {
-        assertThat(check(
+        assertThat(refusal(
                         "SET a 1 PXAT " + Long.MAX_VALUE,
                         "HPEXPIREAT h 70368744177663 FIELDS 1 f",
                         "SWAPDB 0 40",
                         "FLUSHDB",
                         "SET lockstep:ck:{06S}:owner x",
                         "RENAME lockstep:ck:{06S}:part large"))
-                .isEqualTo(new Findings(List.of(), List.of()));
+                .isNull();
+        assertThat(warnings).isEmpty();
     }
 
     @Test
     void anUnknownCommandNeedsAParticularTarget() throws Exception {
-        Findings found = check("SET a 1", "flushdb-7f3a");
-
-        assertThat(found.damage()).isEmpty();
-        assertThat(found.warnings()).singleElement().asString().contains("flushdb-7f3a", "rename-command");
+        assertThat(refusal("SET a 1", "flushdb-7f3a")).isNull();
+        assertThat(warnings).singleElement().asString().contains("flushdb-7f3a", "rename-command");
     }
 
     @Test
     void whatNoTargetTakesIsDamage() throws Exception {
         for (String line : List.of("PEXPIREAT a soon", "SPOP a", "EVALSHA 00 0", "RESTORE a 0 x", "FUNCTION LOAD")) {
-            assertThat(check("SET a 1", line).damage())
-                    .as(line)
-                    .singleElement()
-                    .asString()
-                    .contains("after byte 27");
+            assertThat(refusal("SET a 1", line)).as(line).contains("after byte 27");
         }
     }
 }

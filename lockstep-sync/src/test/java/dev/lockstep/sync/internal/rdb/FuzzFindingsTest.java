@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.sync.internal.file.FuzzTarget;
 import dev.lockstep.sync.internal.file.SoundData;
-import dev.lockstep.sync.internal.load.TargetLoad;
+import dev.lockstep.sync.internal.load.OfflineChecks;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -22,10 +22,7 @@ class FuzzFindingsTest {
                 .end();
 
         try (SoundData data = FuzzTarget.read(folder.resolve("dump.rdb"), snapshot)) {
-            assertThat(TargetLoad.checkAlone(data, more -> {}).damage())
-                    .singleElement()
-                    .asString()
-                    .contains("dump.rdb", "'cart'", "listpack");
+            assertThat(OfflineChecks.refusal(data)).contains("dump.rdb", "'cart'", "listpack");
         }
     }
 

@@ -7,7 +7,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.sync.internal.file.FuzzTarget;
 import dev.lockstep.sync.internal.file.SoundData;
 import dev.lockstep.sync.internal.file.SoundFile;
-import dev.lockstep.sync.internal.load.TargetLoad;
+import dev.lockstep.sync.internal.load.OfflineChecks;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.api.sync.RedisCommands;
@@ -37,7 +37,7 @@ final class SnapshotFuzz {
 
     private static void read(byte[] input, Path folder) throws Exception {
         try (SoundData data = FuzzTarget.read(folder.resolve("dump.rdb"), input)) {
-            TargetLoad.checkAlone(data, more -> {});
+            OfflineChecks.refusal(data);
             SoundFile file = data.files().get(0);
             if (!file.hasSnapshot()) {
                 return;

@@ -1,0 +1,48 @@
+package dev.lockstep.sync.internal.load;
+
+import dev.lockstep.sync.LoadListener;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.archive.BackupFolder;
+import dev.lockstep.sync.internal.archive.MomentChoice;
+import dev.lockstep.sync.internal.archive.PlainFolder;
+import dev.lockstep.sync.internal.archive.RestorePoint;
+import dev.lockstep.sync.internal.file.ServerFiles;
+import dev.lockstep.sync.internal.file.SoundData;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+
+/** The files of one moment of a backup. Immutable. */
+public record RestoreSource(BackupFolder backup, RestorePoint point) implements LoadSource {
+
+    @Override
+    public List<ServerFiles> find(Consumer<String> warnings) {
+        return point.files(warnings);
+    }
+
+    @Override
+    public String advice(List<Path> damaged) {
+        return MomentChoice.advice(backup, damaged, point.time());
+    }
+
+    /** Searches the files for damage, and writes a server's folder for each shard. */
+    public void writeInto(Path folder, LoadListener listener) throws InterruptedException {
+        LoadReport report = new LoadReport(listener);
+        try (LoadFiles files = new LoadFiles(find(report::warn), report)) {
+            files.read();
+            if (!files.damage().isEmpty()) {
+                throw new SyncException(String.join(".\n", files.damage()) + ".\n" + advice(files.damaged()));
+            }
+            Map<String, SoundData> shards = new LinkedHashMap<>();
+            point.shards()
+                    .forEach(shard -> shards.put(shard.name(), files.servers().get(shards.size())));
+            report.begin(LoadListener.Phase.LOAD, files.bytes());
+            PlainFolder.write(shards, folder, report::advance);
+        } catch (OperatorNeededException e) {
+            throw e.forUser();
+        }
+    }
+}
