@@ -71,21 +71,21 @@ public record BackupListing(
             return new BackupListing(
                     backup.state(),
                     backup.periods().stream()
-                            .map(one -> new Period(
-                                    one.first().time(),
-                                    one.last().time(),
-                                    one.first().keys(),
-                                    one.last().keys(),
-                                    one.bytes()))
+                            .map(each -> new Period(
+                                    each.first().time(),
+                                    each.last().time(),
+                                    each.first().keys(),
+                                    each.last().keys(),
+                                    each.bytes()))
                             .toList(),
                     backup.named().stream()
-                            .flatMap(one -> Stream.ofNullable(one.incident())
-                                    .map(seen -> new Incident(
-                                            seen.time(),
-                                            seen.what(),
-                                            one.name(),
-                                            one.moment().keys(),
-                                            one.isPinned())))
+                            .flatMap(each -> Stream.ofNullable(each.incident())
+                                    .map(incident -> new Incident(
+                                            incident.time(),
+                                            incident.what(),
+                                            each.name(),
+                                            each.moment().keys(),
+                                            each.isPinned())))
                             .toList(),
                     backup.keep(),
                     UploadNote.read(folder)

@@ -31,7 +31,7 @@ public final class Archive implements AutoCloseable {
     private volatile BackupFolder lastRead;
 
     /**
-     * What a backup is made of.
+     * The deployment that is backed up.
      *
      * @param deployment its URI without secrets and options
      * @param histories of its primaries
@@ -51,7 +51,8 @@ public final class Archive implements AutoCloseable {
         this.warnings = warnings;
         BackupFolder before = BackupFolder.isOne(folder) ? BackupFolder.open(folder) : null;
         this.session = Serial.random(Math.max(
-                now.getEpochSecond(), before == null ? 0 : before.highestNumber() + 2)); // one is for RunIndex.handedAs
+                now.getEpochSecond(),
+                before == null ? 0 : before.highestNumber() + 2)); // RunIndex.handedAs needs one number below it
         this.last = session;
         this.head = new FolderHead(
                 source.deployment,
@@ -62,7 +63,7 @@ public final class Archive implements AutoCloseable {
         if (before != null && before.head().damage() != null) {
             warnings.accept(before.head().damage() + ". It is written anew");
         }
-        if (before == null || !head.equals(before.head())) { // the disk may be full
+        if (before == null || !head.equals(before.head())) { // no needless write, since the disk may be full
             head.write(folder);
         }
         removeUnfinished();
@@ -83,12 +84,12 @@ public final class Archive implements AutoCloseable {
             throws IOException {
         if (BackupFolder.isOne(path)) {
             requireSame(path, source);
-        } else if (PrivateFiles.listChosen(path).stream()
+        } else if (PrivateFiles.listUserFolder(path).stream()
                 .anyMatch(
                         file -> !file.getFileName().toString().matches("\\.lock|lost\\+found|lockstep-backup\\.tmp"))) {
             throw new OperatorNeededException(path + " has files, and is no backup; expected a new or an empty folder");
         }
-        Path folder = PrivateFiles.chosen(path).toRealPath();
+        Path folder = PrivateFiles.userFolder(path).toRealPath();
         FolderLock lock = PrivateFiles.lock(
                 folder.resolve(LOCK),
                 pid -> "Another backup writes to " + folder + ", in process " + pid
@@ -135,7 +136,8 @@ public final class Archive implements AutoCloseable {
         return Duration.ofDays(days + 1);
     }
 
-    /** This may be an old copy of the folder, and the whole file may have been uploaded since. */
+    /** Gives the last open file of moments a new name. This may be an old copy of the folder, and an upload under the old name would
+     * then overwrite the whole file with its beginning. */
     private void renameOpenMoments(BackupFolder before) throws IOException {
         List<MomentFile> all = before.files().byClock;
         MomentFile open = all.isEmpty() ? null : all.get(all.size() - 1);
@@ -187,7 +189,7 @@ public final class Archive implements AutoCloseable {
         return lastRead;
     }
 
-    /** Names this process. It comes after all names that the folder had, and before all new ones. */
+    /** The serial of this process. It sorts after all that the folder had, and before all new ones. */
     public Serial session() {
         return session;
     }
@@ -198,7 +200,7 @@ public final class Archive implements AutoCloseable {
     }
 
     /** Replaces the list of what the folder must have. */
-    synchronized void list(Map<String, FolderHead.Listed> files) throws IOException {
+    synchronized void updateHead(Map<String, FolderHead.Listed> files) throws IOException {
         if (!files.equals(head.listed()) || !head.equals(FolderHead.read(folder))) {
             FolderHead next = new FolderHead(head.deployment(), head.identity(), head.keep(), files, null);
             next.write(folder);

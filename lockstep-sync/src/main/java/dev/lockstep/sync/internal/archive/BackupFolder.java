@@ -54,9 +54,9 @@ public final class BackupFolder {
     private final FolderReader files;
     private final Timeline timeline;
 
-    private BackupFolder(Path folder, Map<Path, MomentFile> known, Set<Path> spoiled) throws IOException {
+    private BackupFolder(Path folder, Map<Path, MomentFile> alreadyRead, Set<Path> damagedFiles) throws IOException {
         this.folder = folder;
-        this.files = new FolderReader(folder, known, spoiled);
+        this.files = new FolderReader(folder, alreadyRead, damagedFiles);
         this.timeline = timeline(Run::holds, files.byClock);
     }
 
@@ -85,31 +85,32 @@ public final class BackupFolder {
         return open(folder, momentFiles().stream().collect(Collectors.toMap(MomentFile::path, file -> file)), Set.of());
     }
 
-    /** The folder as it is for one who has read these files of data, and found them damaged. */
-    public BackupFolder without(Collection<Path> spoiled) {
-        return spoiled.isEmpty()
+    /** The folder as it is once these files of data count as damaged. */
+    public BackupFolder withDamaged(Collection<Path> damagedFiles) {
+        return damagedFiles.isEmpty()
                 ? this
                 : open(
                         folder,
                         Map.of(),
-                        Stream.concat(files.spoiled.stream(), spoiled.stream()).collect(Collectors.toSet()));
+                        Stream.concat(files.damagedFiles.stream(), damagedFiles.stream())
+                                .collect(Collectors.toSet()));
     }
 
     /** The latest sound moment that is not after the time of another. */
     public Optional<Instant> latestUpTo(Instant moment) {
-        return timeline.asked()
+        return timeline.reachableByTime()
                 .filter(one -> !one.first().time().isAfter(moment))
                 .map(one -> one.last().time().isBefore(moment) ? one.last().time() : moment)
                 .max(Comparator.naturalOrder());
     }
 
-    private static BackupFolder open(Path folder, Map<Path, MomentFile> known, Set<Path> spoiled) {
+    private static BackupFolder open(Path folder, Map<Path, MomentFile> alreadyRead, Set<Path> damagedFiles) {
         if (isAbsent(folder)) {
             throw new OperatorNeededException(folder + " is no backup: it has no file " + FolderHead.FILE
                     + ". Name the folder that lockstep backup got as --dir");
         }
         try {
-            return new BackupFolder(folder, known, spoiled);
+            return new BackupFolder(folder, alreadyRead, damagedFiles);
         } catch (IOException e) {
             throw unreadable(folder, e);
         }
@@ -141,14 +142,14 @@ public final class BackupFolder {
 
     /** A moment that is pinned does not count. */
     public Optional<Instant> oldestTime() {
-        return timeline.asked().map(one -> one.first().time()).min(Comparator.naturalOrder());
+        return timeline.reachableByTime().map(one -> one.first().time()).min(Comparator.naturalOrder());
     }
 
     public Optional<Instant> latestTime() {
         return timeline.latest().map(one -> one.last().time());
     }
 
-    /** The time of the latest sound moment by the clock, if this process has taken it. The clock alone cannot tell that. */
+    /** The time of the latest sound moment by the clock, if this process has taken it. Its time cannot prove that. */
     public Optional<Instant> latestOf(Serial session) {
         return timeline.lastByClock()
                 .filter(one -> one.file().serial().tag().equals(session.tag()))
@@ -163,7 +164,7 @@ public final class BackupFolder {
                 .toList();
     }
 
-    /** The last sound moment by the clock that meets a condition, which holds up to some moment of each file if for any. */
+    /** The last sound moment by the clock that meets a condition. In each file, the moments that meet it must come first. */
     public Optional<RecordedMoment> lastBefore(BiPredicate<RecordedMoment, List<Run>> isBefore) throws IOException {
         List<Timeline.Stretch> all = timeline.stretches();
         for (int i = all.size() - 1; i >= 0; i--) {
@@ -216,15 +217,15 @@ public final class BackupFolder {
                         new Gap(all.get(i - 1).last().time(), all.get(i).first().time(), why));
             }
         }
-        Instant asked = lastAsked();
+        Instant lastTaken = lastMomentTime();
         latestTime()
-                .filter(latest -> asked.isAfter(latest.plus(MomentLimits.LONGEST_DELAY)))
-                .ifPresent(latest -> gaps.add(new Gap(latest, asked, Timeline.NO_DATA)));
+                .filter(latest -> lastTaken.isAfter(latest.plus(MomentLimits.LONGEST_DELAY)))
+                .ifPresent(latest -> gaps.add(new Gap(latest, lastTaken, Timeline.NO_DATA)));
         return gaps;
     }
 
     /** The time of the last moment by the clock, sound or not. */
-    Instant lastAsked() {
+    Instant lastMomentTime() {
         return files.byClock.isEmpty()
                 ? Instant.EPOCH
                 : files.byClock.get(files.byClock.size() - 1).last().time();
@@ -239,7 +240,7 @@ public final class BackupFolder {
     public List<String> damage() {
         return Stream.of(
                         Stream.ofNullable(files.head.damage()),
-                        files.damage.stream().map(FolderReader.Damage::text),
+                        files.damage.stream().map(FolderReader.DamagedPath::text),
                         files.runs.stream().flatMap(run -> Stream.ofNullable(run.damage())),
                         timeline.damage().stream())
                 .flatMap(texts -> texts)
@@ -279,7 +280,7 @@ public final class BackupFolder {
     /**
      * Reads all lines of moments, and the open increments. Returns the files of each run, as far as their sizes are right.
      *
-     * @param damage learns of each file in which {@link #damage} cannot see that
+     * @param damage learns of each damaged file that {@link #damage} does not know
      */
     public List<ServerFiles> examine(BiConsumer<Path, String> damage, Consumer<String> warnings) {
         List<ServerFiles> all = new ArrayList<>();
@@ -306,7 +307,7 @@ public final class BackupFolder {
         return all;
     }
 
-    /** Puts what a sound moment needs on the disk. A reader may see it a little sooner. */
+    /** Forces the files of the sound moments to the disk. A reader may see a moment before its writer has done that. */
     public void force() throws IOException {
         for (Timeline.Stretch last : timeline.lastByClock().stream().toList()) {
             PrivateFiles.force(last.file().path());

@@ -11,7 +11,7 @@ import java.util.zip.CRC32C;
 
 /** The small files of a backup: lines of words, with a CRC-32C of the whole file, or of each line if the file grows. */
 final class CheckedText {
-    /** No backup writes a larger one. */
+    /** No backup writes a larger file. */
     static final int MOST_BYTES = 64 << 20;
 
     private static final String SUM = "crc32c ";
@@ -32,14 +32,14 @@ final class CheckedText {
     }
 
     /** A line with its checksum, and without its end. */
-    static String signed(String line) {
+    static String withChecksum(String line) {
         return line + " " + sum(line);
     }
 
-    /** @throws IllegalArgumentException unless {@link #signed} made this line */
-    static String unsigned(String line) {
+    /** @throws IllegalArgumentException unless {@link #withChecksum} made this line */
+    static String withoutChecksum(String line) {
         String text = line.substring(0, Math.max(0, line.length() - DIGITS - 1));
-        if (!line.equals(signed(text))) {
+        if (!line.equals(withChecksum(text))) {
             throw new IllegalArgumentException("a line does not fit its checksum");
         }
         return text;
@@ -67,7 +67,7 @@ final class CheckedText {
     }
 
     /**
-     * What {@link #write} has got.
+     * The lines that were given to {@link #write}.
      *
      * @throws IllegalArgumentException if these are not all lines that it wrote
      */
@@ -79,7 +79,7 @@ final class CheckedText {
         return text;
     }
 
-    /** @throws IllegalArgumentException if the line has fewer. The last one takes the rest */
+    /** @throws IllegalArgumentException if the line has fewer words. The last word takes the rest of the line */
     static String[] words(String line, int count) {
         String[] words = line.split(" ", count);
         if (words.length < count) {

@@ -28,7 +28,7 @@ public final class ClosedFiles {
     private static final String HANDED = ".handed";
     private static final Duration LONGEST_COMMAND = Duration.ofHours(6);
 
-    /** Learns again and again of a call that has outlasted the lag. It may delete files, and write the head. */
+    /** Is called repeatedly while the user's command runs for longer than the lag. It may delete files, and write the head. */
     public interface Delay {
         void lasts(String warning) throws IOException;
     }
@@ -40,7 +40,7 @@ public final class ClosedFiles {
     private final Clock clock;
     private final Delay delay;
     private final Set<String> handed = new HashSet<>();
-    private final Set<String> present = new HashSet<>();
+    private final Set<String> stillInFolder = new HashSet<>();
     private UploadNote upload;
 
     /**
@@ -66,7 +66,7 @@ public final class ClosedFiles {
             handed.addAll(Files.readAllLines(folder.resolve(HANDED), StandardCharsets.ISO_8859_1));
         }
         if (!command.isEmpty() && !upload.equals(former)) {
-            save();
+            saveHanded();
             upload.write(folder);
         }
     }
@@ -76,7 +76,7 @@ public final class ClosedFiles {
      *
      * @param open the files of moments from this one on may grow
      */
-    public void turn(BackupFolder backup, Serial open) throws IOException, InterruptedException {
+    public void packAndHandOn(BackupFolder backup, Serial open) throws IOException, InterruptedException {
         List<RunFile> data =
                 backup.runs().stream().flatMap(run -> run.wholeFiles().stream()).toList();
         for (RunFile file : data) {
@@ -91,45 +91,45 @@ public final class ClosedFiles {
                 .filter(file -> file.serial().compareTo(open) < 0)
                 .toList();
         try {
-            present.clear();
+            stillInFolder.clear();
             wasDelayed = false;
             for (RunFile file : data) {
-                hand(file.onDisk());
+                handOn(file.onDisk());
             }
             for (Run run : backup.runs()) {
-                handIndex(run.index());
+                handOnIndex(run.index());
             }
             for (MomentFile file : Stream.concat(byClock.stream(), backup.files().named.stream())
                     .toList()) {
-                hand(file.path());
+                handOn(file.path());
             }
-            // After a delay it may list files that this turn has not seen.
+            // After a delay the head may list files that this call has not seen.
             if (!wasDelayed || upload.reaches() == null) {
-                hand(folder.resolve(FolderHead.FILE));
+                handOn(folder.resolve(FolderHead.FILE));
             }
         } catch (IOException e) {
             if (!Thread.currentThread().isInterrupted()) {
-                note(upload.failing(String.valueOf(e.getMessage()), clock.instant()));
+                updateNote(upload.failing(String.valueOf(e.getMessage()), clock.instant()));
             }
             throw e;
         }
-        note(upload.reaching(backup.timeline(Run::holdsClosed, byClock)
+        updateNote(upload.reaching(backup.timeline(Run::holdsClosed, byClock)
                 .latest()
                 .map(one -> one.last().time())
                 .orElse(null)));
-        if (handed.retainAll(present)) {
-            save();
+        if (handed.retainAll(stillInFolder)) {
+            saveHanded();
         }
     }
 
-    private void note(UploadNote next) throws IOException {
+    private void updateNote(UploadNote next) throws IOException {
         if (!next.equals(upload)) {
             next.write(folder);
             upload = next;
         }
     }
 
-    private void handIndex(RunIndex index) throws IOException, InterruptedException {
+    private void handOnIndex(RunIndex index) throws IOException, InterruptedException {
         Path copy = index.handedAs();
         String version = CheckedText.sum(index.lines().toString());
         boolean needsCopy = !copy.equals(index.path()) && !handed.contains(entry(copy, version));
@@ -137,13 +137,13 @@ public final class ClosedFiles {
             if (needsCopy) {
                 CheckedText.write(copy, index.lines());
             }
-            hand(copy, version);
+            handOn(copy, version);
         } finally {
             if (needsCopy) {
                 Files.deleteIfExists(copy);
             }
         }
-        hand(RunFile.manifest(index.run()), version);
+        handOn(RunFile.manifest(index.run()), version);
     }
 
     private String entry(Path file, String version) {
@@ -170,13 +170,13 @@ public final class ClosedFiles {
         }
     }
 
-    private void hand(Path file) throws IOException, InterruptedException {
-        hand(file, Files.size(file) + " " + Files.getLastModifiedTime(file).toMillis());
+    private void handOn(Path file) throws IOException, InterruptedException {
+        handOn(file, Files.size(file) + " " + Files.getLastModifiedTime(file).toMillis());
     }
 
-    private void hand(Path file, String version) throws IOException, InterruptedException {
+    private void handOn(Path file, String version) throws IOException, InterruptedException {
         String entry = entry(file, version);
-        present.add(entry);
+        stillInFolder.add(entry);
         if (!handed.contains(entry) && Files.exists(file)) {
             run(folder.relativize(file).toString());
             handed.add(entry);
@@ -185,7 +185,7 @@ public final class ClosedFiles {
         }
     }
 
-    private void save() throws IOException {
+    private void saveHanded() throws IOException {
         PrivateFiles.replace(folder.resolve(HANDED), String.join("\n", handed));
     }
 

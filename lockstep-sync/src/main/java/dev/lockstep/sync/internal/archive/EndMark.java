@@ -12,8 +12,8 @@ import java.util.zip.ZipException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A place in an increment, between two units. As a line, it follows each piece that is on the disk. So an open increment, and any copy
- * of it, tells by itself how far it is whole, and has a checksum up to there. Servers skip such lines. Immutable.
+ * A place in an increment, between two units. The writer appends it as a line after each piece that is on the disk. So an open
+ * increment, and any copy of it, shows how far it is whole, with a checksum up to there. Servers skip such lines. Immutable.
  *
  * @param offset of the source's stream
  * @param database the one that this stream has selected there; -1 if that is not known
@@ -26,7 +26,7 @@ record EndMark(long offset, int database, Instant time, long bytes) {
 
     /** The line for a place that has so many bytes before it, with this CRC-32C. */
     static String line(long offset, int database, Instant time, long at, long crc) {
-        return CheckedText.signed(WORD + offset + " " + database + " " + time.toEpochMilli() + " " + at + " "
+        return CheckedText.withChecksum(WORD + offset + " " + database + " " + time.toEpochMilli() + " " + at + " "
                         + CheckedText.hex(crc))
                 + "\r\n";
     }
@@ -37,7 +37,7 @@ record EndMark(long offset, int database, Instant time, long bytes) {
      * @throws IllegalArgumentException if it is no mark of this place
      */
     static EndMark parse(String line, long at, OptionalLong crc) {
-        String[] words = CheckedText.words(CheckedText.unsigned(line).substring(WORD.length()), 5);
+        String[] words = CheckedText.words(CheckedText.withoutChecksum(line).substring(WORD.length()), 5);
         if (CheckedText.number(words[3]) != at
                 || (crc.isPresent() && !words[4].equals(CheckedText.hex(crc.getAsLong())))) {
             throw new IllegalArgumentException("the bytes do not fit their checksum");

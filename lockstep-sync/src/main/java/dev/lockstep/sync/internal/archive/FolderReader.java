@@ -16,7 +16,7 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Reads what describes a backup, and compares it with the list in its head. It reads no more of a file of data than its end. */
+/** Reads the head, the moments and the indexes of a backup, and compares them with the list in the head. Of data it reads only ends. */
 final class FolderReader {
 
     /**
@@ -25,32 +25,32 @@ final class FolderReader {
      * @param path of the file, or of its run
      * @param text a sentence that names the file
      */
-    record Damage(Path path, String text) {}
+    record DamagedPath(Path path, String text) {}
 
     final FolderHead head;
     final List<Run> runs = new ArrayList<>();
     final List<MomentFile> byClock = new ArrayList<>();
     final List<MomentFile> named = new ArrayList<>();
-    /** Of files that could not be read to their end, or are not there. A run that can be read knows its own. */
-    final List<Damage> damage = new ArrayList<>();
-    /** The entries of the list that the folder does not bear out. */
+    /** The files that are missing or cannot be read to their end. A run with a readable index reports its own damage. */
+    final List<DamagedPath> damage = new ArrayList<>();
+    /** The entries of the head's list whose files are missing or too short. */
     final Map<String, FolderHead.Listed> unmet = new HashMap<>();
 
-    final Set<Path> spoiled;
+    final Set<Path> damagedFiles;
     boolean wasCopiedEarly;
     long highestNumber;
 
     private final Path folder;
-    private final Map<Path, MomentFile> known;
+    private final Map<Path, MomentFile> alreadyRead;
 
     /**
-     * @param known files of moments that need not be read again if their sizes are the same
-     * @param spoiled files of data that are known to be damaged
+     * @param alreadyRead files of moments that need not be read again if their sizes are the same
+     * @param damagedFiles files of data that are known to be damaged
      */
-    FolderReader(Path folder, Map<Path, MomentFile> known, Set<Path> spoiled) throws IOException {
+    FolderReader(Path folder, Map<Path, MomentFile> alreadyRead, Set<Path> damagedFiles) throws IOException {
         this.folder = folder;
-        this.known = known;
-        this.spoiled = spoiled;
+        this.alreadyRead = alreadyRead;
+        this.damagedFiles = damagedFiles;
         // The head lists only what is there already, and moments precede their writes. So this order sees no false
         // damage.
         this.head = FolderHead.read(folder);
@@ -72,16 +72,16 @@ final class FolderReader {
             }
         }
         if (byClock.isEmpty() && !named.isEmpty()) {
-            damage.add(new Damage(
+            damage.add(new DamagedPath(
                     folder.resolve(MomentFile.CLOCK),
                     "The moments in " + folder.resolve(MomentFile.CLOCK) + " are missing"));
         }
         compareWithList();
-        dropBeginnings();
+        dropPartialCopies();
     }
 
     /** An uploaded copy may have a file twice: whole, and as far as an older copy of the folder had it. */
-    private void dropBeginnings() {
+    private void dropPartialCopies() {
         for (int i = byClock.size() - 1; i > 0; i--) {
             MomentFile before = byClock.get(i - 1);
             if (before.first().equals(byClock.get(i).first())) {
@@ -99,18 +99,18 @@ final class FolderReader {
 
     private void readMoments(Path path, Serial serial, String name, List<MomentFile> into) throws IOException {
         try {
-            MomentFile file = known.get(path);
+            MomentFile file = alreadyRead.get(path);
             if (file == null || file.size() != Files.size(path)) {
                 file = MomentFile.read(path, serial, name);
             }
             if (file != null) {
                 into.add(file);
-                Optional.ofNullable(file.damage()).ifPresent(text -> damage.add(new Damage(path, text)));
+                Optional.ofNullable(file.damage()).ifPresent(text -> damage.add(new DamagedPath(path, text)));
             }
         } catch (NoSuchFileException e) {
             // a running backup has just deleted it
         } catch (IllegalArgumentException e) {
-            damage.add(new Damage(path, path + " is damaged: " + e.getMessage()));
+            damage.add(new DamagedPath(path, path + " is damaged: " + e.getMessage()));
         }
     }
 
@@ -118,17 +118,17 @@ final class FolderReader {
         List<Path> paths = RunIndex.of(run);
         numbered(run, RunIndex.PREFIX);
         List<Run> found = new ArrayList<>();
-        List<Damage> wrong = new ArrayList<>();
+        List<DamagedPath> wrong = new ArrayList<>();
         for (int i = paths.size() - 1; i >= 0; i--) {
             try {
                 RunIndex index = RunIndex.read(paths.get(i));
                 if (found.stream().noneMatch(later -> index.isContinuedBy(later.index()))) {
-                    found.add(0, new Run(shard, serial, index, i == paths.size() - 1, spoiled));
+                    found.add(0, new Run(shard, serial, index, i == paths.size() - 1, damagedFiles));
                 }
             } catch (NoSuchFileException e) {
-                wrong.add(new Damage(run, e.getFile() + " is missing"));
+                wrong.add(new DamagedPath(run, e.getFile() + " is missing"));
             } catch (IllegalArgumentException e) {
-                wrong.add(new Damage(run, paths.get(i) + " is damaged: " + e.getMessage()));
+                wrong.add(new DamagedPath(run, paths.get(i) + " is damaged: " + e.getMessage()));
             }
         }
         if (!wrong.isEmpty() && !paths.equals(RunIndex.of(run))) {
@@ -143,7 +143,7 @@ final class FolderReader {
     private void compareWithList() throws IOException {
         Map<Path, Long> sizes = new HashMap<>();
         Stream.concat(byClock.stream(), named.stream()).forEach(file -> sizes.put(file.path(), file.size()));
-        Map<String, Damage> found = new TreeMap<>();
+        Map<String, DamagedPath> found = new TreeMap<>();
         for (Map.Entry<String, FolderHead.Listed> entry : head.listed().entrySet()) {
             Path path = folder.resolve(entry.getKey());
             FolderHead.Listed listed = entry.getValue();
@@ -158,7 +158,7 @@ final class FolderReader {
             } else {
                 found.put(
                         entry.getKey(),
-                        new Damage(
+                        new DamagedPath(
                                 isIndex ? Objects.requireNonNull(path.getParent()) : path,
                                 isIndex
                                         ? "The run " + path.getParent() + " is missing, or its index"
@@ -174,10 +174,10 @@ final class FolderReader {
                     .retainAll(
                             FolderHead.read(folder).listed().keySet()); // a running backup may have deleted them since
         }
-        Set<Path> told = damage.stream().map(Damage::path).collect(Collectors.toSet());
+        Set<Path> reported = damage.stream().map(DamagedPath::path).collect(Collectors.toSet());
         found.forEach((name, wrong) -> {
             unmet.put(name, Objects.requireNonNull(head.listed().get(name)));
-            if (!told.contains(wrong.path)) {
+            if (!reported.contains(wrong.path)) {
                 damage.add(wrong);
             }
         });

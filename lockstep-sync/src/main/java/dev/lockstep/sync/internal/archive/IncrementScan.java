@@ -37,7 +37,7 @@ final class IncrementScan {
     private final RunFile file;
     private final CheckedInputStream in;
     private long at;
-    private long sound;
+    private long soundBytes;
     private @Nullable EndMark end;
 
     private IncrementScan(RunFile file, InputStream in) {
@@ -51,13 +51,13 @@ final class IncrementScan {
         try (InputStream in = DataFile.stream(file.plain())) {
             scan = new IncrementScan(file, in);
             scan.find(written, offset);
-            return new Result(scan.sound, scan.end, null);
+            return new Result(scan.soundBytes, scan.end, null);
         } catch (IllegalArgumentException | EOFException | ZipException e) {
-            long sound = scan == null ? 0 : scan.sound;
+            long soundBytes = scan == null ? 0 : scan.soundBytes;
             return new Result(
-                    sound,
+                    soundBytes,
                     scan == null ? null : scan.end,
-                    file.onDisk() + " is damaged after byte " + sound + ": "
+                    file.onDisk() + " is damaged after byte " + soundBytes + ": "
                             + (e instanceof EOFException ? "it ends within a command" : e.getMessage()));
         }
     }
@@ -65,7 +65,7 @@ final class IncrementScan {
     private void find(long written, long wanted) throws IOException {
         long found = 0;
         long offset = file.start();
-        long told = -1;
+        long statedOffset = -1;
         boolean transaction = false;
         while (at < written) {
             long from = at;
@@ -74,12 +74,12 @@ final class IncrementScan {
             if (line.startsWith(EndMark.WORD)) {
                 EndMark mark = EndMark.parse(line, from, OptionalLong.of(crc));
                 end = mark;
-                sound = found;
+                soundBytes = found;
                 if (mark.offset() >= wanted) {
                     return;
                 }
             } else if (line.startsWith(OFFSET)) {
-                told = CheckedText.number(line.substring(OFFSET.length()));
+                statedOffset = CheckedText.number(line.substring(OFFSET.length()));
             } else if (!line.startsWith("#")) {
                 String name = command(number(line, '*'));
                 offset += at - from;
@@ -87,11 +87,11 @@ final class IncrementScan {
                 if (transaction || name.equalsIgnoreCase("SELECT")) {
                     continue;
                 }
-                offset = told >= 0 ? told : offset;
-                told = -1;
+                offset = statedOffset >= 0 ? statedOffset : offset;
+                statedOffset = -1;
                 found = offset > wanted ? found : at;
                 if (!file.hasMarks()) {
-                    sound = found;
+                    soundBytes = found;
                     end = new EndMark(offset, -1, Instant.EPOCH, at);
                     if (offset > wanted) {
                         return;

@@ -37,16 +37,16 @@ public final class MomentChoice {
     private record Found(Timeline.Stretch stretch, RecordedMoment moment) {}
 
     /** The backup lacks the moment, and a salvage may stand in for it. */
-    private static final class Lacking extends Exception {
+    private static final class MomentMissing extends Exception {
         private static final long serialVersionUID = 1;
 
-        Lacking(String message) {
+        MomentMissing(String message) {
             super(message);
         }
     }
 
     private interface Search {
-        RestorePoint run() throws IOException, Lacking;
+        RestorePoint run() throws IOException, MomentMissing;
     }
 
     /** @param salvages whether each shard is taken as far as it goes, if there is no such moment */
@@ -60,14 +60,14 @@ public final class MomentChoice {
      * Makes one of the choices below. A salvage first compares the checksums of the files that it would take, since others may be better.
      */
     public RestorePoint make(Function<MomentChoice, RestorePoint> choice) {
-        RestorePoint cut = choice.apply(this);
-        List<Path> spoiled = new ArrayList<>();
-        for (RestorePoint.Shard shard : salvages ? cut.shards() : List.<RestorePoint.Shard>of()) {
+        RestorePoint point = choice.apply(this);
+        List<Path> damagedFiles = new ArrayList<>();
+        for (RestorePoint.Shard shard : salvages ? point.shards() : List.<RestorePoint.Shard>of()) {
             shard.files().parts().stream()
-                    .filter(part -> !backup.files().spoiled.contains(part.path()) && RunFile.isSpoiled(part))
-                    .forEach(part -> spoiled.add(part.path()));
+                    .filter(part -> !backup.files().damagedFiles.contains(part.path()) && RunFile.failsChecksum(part))
+                    .forEach(part -> damagedFiles.add(part.path()));
         }
-        return spoiled.isEmpty() ? cut : new MomentChoice(backup.without(spoiled), true).make(choice);
+        return damagedFiles.isEmpty() ? point : new MomentChoice(backup.withDamaged(damagedFiles), true).make(choice);
     }
 
     /** The latest moment. It is refused if damage may hide a later one. */
@@ -85,14 +85,14 @@ public final class MomentChoice {
             Timeline.Stretch last = timeline.latest().orElseThrow(() -> lacking("has no moment yet", null, List.of()));
             Instant time = last.last().time();
             if (mayHideLater(last)) {
-                throw new Lacking(begin("may have lost its latest moments") + "The latest that it can restore is "
-                        + time + ": choose that with --until" + orSalvage());
+                throw new MomentMissing(refusalStart("may have lost its latest moments")
+                        + "The latest that it can restore is " + time + ": choose that with --until" + orSalvage());
             }
             List<String> warnings = new ArrayList<>();
             Instant written = lastWritten(last);
             if (written.isAfter(time.plus(MomentLimits.GAP_WHEN_READING))) {
                 if (salvages) {
-                    throw new Lacking("");
+                    throw new MomentMissing("");
                 }
                 warnings.add("The backup ran until " + written + ", but its latest sound moment is " + time
                         + ". --salvage restores each shard as far as it goes");
@@ -105,14 +105,14 @@ public final class MomentChoice {
                         + backup.damage().get(0));
             }
             lostKeys(last.last()).ifPresent(warnings::add);
-            return cut(new Found(last, last.last()), warnings);
+            return pointOf(new Found(last, last.last()), warnings);
         });
     }
 
     /** Until when the backup has asked for moments, or has recorded writes. */
     private Instant lastWritten(Timeline.Stretch last) {
         return Stream.concat(
-                        Stream.of(backup.lastAsked()),
+                        Stream.of(backup.lastMomentTime()),
                         backup.runs().stream()
                                 .filter(run -> last.runs().contains(run) || isLater(run.shard(), run.serial(), last))
                                 .filter(run -> !run.index().isOfFormat1())
@@ -127,12 +127,12 @@ public final class MomentChoice {
             return false;
         }
         Timeline.Stretch listed =
-                backup.timeline(Run::lists, backup.files().byClock).latest().orElse(last);
+                backup.timeline(Run::wouldHold, backup.files().byClock).latest().orElse(last);
         if (backup.head().damage() != null || !listed.last().equals(last.last())) {
             return true;
         }
         MomentFile file = timeline.lastByClock().orElse(last).file();
-        for (FolderReader.Damage damage : backup.files().damage) {
+        for (FolderReader.DamagedPath damage : backup.files().damage) {
             Path place = backup.folder().relativize(damage.path());
             String first = place.getName(0).toString();
             String name = String.valueOf(place.getFileName());
@@ -140,7 +140,8 @@ public final class MomentChoice {
             Serial serial = Serial.parse(name, shard == null ? "" : Run.PREFIX);
             boolean hides;
             if (shard != null && serial != null) {
-                hides = backup.lastAsked().isAfter(last.last().time()) && isLater((int) shard.number(), serial, last);
+                hides = backup.lastMomentTime().isAfter(last.last().time())
+                        && isLater((int) shard.number(), serial, last);
             } else {
                 hides = first.equals(MomentFile.CLOCK) && (serial == null || serial.compareTo(file.serial()) >= 0);
             }
@@ -158,7 +159,7 @@ public final class MomentChoice {
                 .anyMatch(one -> (!hasShard || one.shard() == shard) && run.compareTo(one.serial()) >= 0);
     }
 
-    /** The latest moment is seldom the wanted one after a loss. An uploaded copy may also have the backup of an empty successor. */
+    /** A warning if an earlier moment has far more keys: after a loss, or after an empty server has replaced the source. */
     private Optional<String> lostKeys(RecordedMoment latest) {
         Optional<Timeline.Stretch> pinned = Retention.pinned(timeline);
         return Stream.concat(pinned.stream(), timeline.stretches().stream())
@@ -215,14 +216,14 @@ public final class MomentChoice {
             if (found.isEmpty()) {
                 throw lacking("has no moment at " + time + gapAround(time), time, near);
             }
-            Found chosen = one(found, time.toString(), occurrence);
+            Found chosen = occurrenceOf(found, time.toString(), occurrence);
             if (chosen.moment
                     .time()
                     .isBefore(time.truncatedTo(ChronoUnit.SECONDS).minus(MomentLimits.BEFORE_A_SECOND))) {
                 throw lacking(
                         "has no moment at " + time + ", because the moment of that second came too late", time, near);
             }
-            return cut(chosen, List.of());
+            return pointOf(chosen, List.of());
         });
     }
 
@@ -268,7 +269,7 @@ public final class MomentChoice {
         if (listed.isEmpty()) {
             List<String> names =
                     backup.named().stream().map(BackupFolder.Named::name).toList();
-            throw new OperatorNeededException(begin("has no moment with the name '" + name + "'")
+            throw new OperatorNeededException(refusalStart("has no moment with the name '" + name + "'")
                     + (names.isEmpty()
                             ? "It has no named moments; give a time"
                             : "Give a time, or a name such as "
@@ -281,16 +282,16 @@ public final class MomentChoice {
                         listed.get(),
                         List.of());
             }
-            return cut(one(found, name, occurrence), List.of());
+            return pointOf(occurrenceOf(found, name, occurrence), List.of());
         });
     }
 
-    /** A clock may have been set back, and a copy may have the files of two backups. */
-    private Found one(List<Found> found, String asked, int occurrence) {
+    /** A time or a name may occur twice: a clock may have been set back, or a copy may have the files of two backups. */
+    private Found occurrenceOf(List<Found> found, String asked, int occurrence) {
         boolean agree =
                 found.stream().map(one -> one.moment.positions()).distinct().count() == 1;
         if (occurrence > found.size() || (occurrence == 0 && !agree)) {
-            throw new OperatorNeededException(begin(
+            throw new OperatorNeededException(refusalStart(
                             "has " + asked + (found.size() == 1 ? " once" : " " + found.size() + " times"))
                     + "In the order in which they were taken, choose "
                     + IntStream.range(0, found.size())
@@ -309,7 +310,7 @@ public final class MomentChoice {
         try {
             try {
                 return search.run();
-            } catch (Lacking e) {
+            } catch (MomentMissing e) {
                 RestorePoint salvaged = salvages ? Salvage.of(backup, salvageUntil) : null;
                 if (salvaged == null) {
                     throw new OperatorNeededException(String.valueOf(e.getMessage()), e);
@@ -321,15 +322,15 @@ public final class MomentChoice {
         }
     }
 
-    private RestorePoint cut(Found found, List<String> given) throws IOException, Lacking {
+    private RestorePoint pointOf(Found found, List<String> given) throws IOException, MomentMissing {
         MomentFile file = found.stretch.file();
         Instant time = found.moment.time();
         MomentFile.Content content = file.all();
         RecordedMoment moment = content.moments().stream()
                 .filter(one -> one.time().equals(time))
                 .findFirst()
-                .orElseThrow(() -> new Lacking(begin("cannot restore its moment " + time) + content.damage()
-                        + ". Choose an earlier time" + orSalvage()));
+                .orElseThrow(() -> new MomentMissing(refusalStart("cannot restore its moment " + time)
+                        + content.damage() + ". Choose an earlier time" + orSalvage()));
         Map<Path, String> damage = new LinkedHashMap<>();
         List<RestorePoint.Shard> shards = new ArrayList<>();
         BitSet lacking = SlotSets.all();
@@ -340,8 +341,8 @@ public final class MomentChoice {
             lacking.andNot(shard.slots().all());
         }
         if (!damage.isEmpty()) {
-            throw new Lacking(begin("cannot restore its moment " + time) + String.join(". ", damage.values()) + ". "
-                    + advice(backup, damage.keySet(), time));
+            throw new MomentMissing(refusalStart("cannot restore its moment " + time)
+                    + String.join(". ", damage.values()) + ". " + advice(backup, damage.keySet(), time));
         }
         List<String> warnings = new ArrayList<>(given);
         if (!lacking.isEmpty()) {
@@ -354,8 +355,8 @@ public final class MomentChoice {
     }
 
     /** What to do about a moment whose files have turned out to be damaged. */
-    public static String advice(BackupFolder backup, Collection<Path> spoiled, Instant moment) {
-        Instant other = backup.without(spoiled).latestUpTo(moment).orElse(null);
+    public static String advice(BackupFolder backup, Collection<Path> damagedFiles, Instant moment) {
+        Instant other = backup.withDamaged(damagedFiles).latestUpTo(moment).orElse(null);
         if (moment.equals(other)) {
             return "An older snapshot has this moment too: add --salvage to use that";
         }
@@ -364,7 +365,8 @@ public final class MomentChoice {
                 + LAST_RESORT;
     }
 
-    private String begin(String what) {
+    /** The first sentences of a refusal. */
+    private String refusalStart(String what) {
         StringBuilder text = new StringBuilder("The backup in " + backup.folder() + " " + what + ". ");
         backup.damage().stream().limit(3).forEach(line -> text.append(line).append(". "));
         return text.toString();
@@ -375,19 +377,20 @@ public final class MomentChoice {
     }
 
     /** @param near the times of moments within a stretch, of which the timeline has only the ends */
-    private Lacking lacking(String what, @Nullable Instant time, List<Instant> near) {
+    private MomentMissing lacking(String what, @Nullable Instant time, List<Instant> near) {
         TreeSet<Instant> usable = new TreeSet<>(near);
-        timeline.asked()
+        timeline.reachableByTime()
                 .forEach(one ->
                         usable.addAll(List.of(one.first().time(), one.last().time())));
         if (time == null || usable.isEmpty()) {
-            return new Lacking(begin(what) + "Expected a snapshot of every shard, and a moment after it" + orSalvage());
+            return new MomentMissing(
+                    refusalStart(what) + "Expected a snapshot of every shard, and a moment after it" + orSalvage());
         }
         String nearest = Stream.concat(
                         Stream.ofNullable(usable.floor(time)).map(before -> "the nearest before it is " + before),
                         Stream.ofNullable(usable.ceiling(time)).map(after -> "the nearest after it is " + after))
                 .collect(Collectors.joining(", "));
-        return new Lacking(begin(what) + "Choose another time: " + nearest
+        return new MomentMissing(refusalStart(what) + "Choose another time: " + nearest
                 + (backup.damage().isEmpty() ? "" : orSalvage()));
     }
 }

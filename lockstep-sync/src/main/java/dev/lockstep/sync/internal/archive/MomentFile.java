@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param name of a named moment; empty for moments by the clock
  * @param gap why moments are missing before its first one; null if none are
  * @param incident null unless the backup has named this moment for one
- * @param last the last one when the file was read. It may have the slots of the first; {@link #all} has the true ones
+ * @param last the last one when the file was read. Its slots may be those of the first; {@link #all} has the true ones
  * @param size of its whole lines. A last line without its end is being written, or was cut by a crash
  * @param damage of a line at its end, before which it then ends; null if there is none
  */
@@ -62,7 +62,7 @@ record MomentFile(
         for (long most = FIRST_READ; head.moments.isEmpty(); most *= 8) {
             head = new Lines(serial);
             for (Iterator<String> lines =
-                            whole(bytes(path, 0, Math.min(size, most))).iterator();
+                            wholeLines(bytes(path, 0, Math.min(size, most))).iterator();
                     lines.hasNext() && head.moments.isEmpty(); ) {
                 head.take(lines.next());
             }
@@ -70,7 +70,7 @@ record MomentFile(
                 if (serial.isOfFormat1()) {
                     return null;
                 }
-                throw new IllegalArgumentException("it has no moment"); // it got its name with the first one
+                throw new IllegalArgumentException("it has no moment"); // a writer creates it with its first moment
             }
         }
         RecordedMoment first = head.moments.get(0);
@@ -78,13 +78,14 @@ record MomentFile(
         String tail = bytes(path, from, size);
         long wholeSize = from + tail.lastIndexOf('\n') + 1;
         try {
-            String line = whole(tail).skip(1).reduce((earlier, later) -> later).orElse("");
+            String line =
+                    wholeLines(tail).skip(1).reduce((earlier, later) -> later).orElse("");
             if (Lines.isMoment(line)) {
                 head.take(line);
                 return new MomentFile(path, serial, name, head.gap, head.incident, first, head.last(), wholeSize, null);
             }
         } catch (IllegalArgumentException e) {
-            // all its lines tell where the damage begins
+            // reading all lines, below, finds where the damage begins
         }
         Content all = content(path, serial, size);
         RecordedMoment last = all.moments.isEmpty() ? first : all.moments.get(all.moments.size() - 1);
@@ -99,7 +100,7 @@ record MomentFile(
     private static Content content(Path path, Serial serial, long size) throws IOException {
         Lines lines = new Lines(serial);
         try {
-            whole(bytes(path, 0, size)).forEach(lines::take);
+            wholeLines(bytes(path, 0, size)).forEach(lines::take);
             return new Content(lines.moments, null);
         } catch (IllegalArgumentException e) {
             return new Content(
@@ -120,7 +121,7 @@ record MomentFile(
         }
     }
 
-    private static Stream<String> whole(String bytes) {
+    private static Stream<String> wholeLines(String bytes) {
         byte[] lines = bytes.substring(0, bytes.lastIndexOf('\n') + 1).getBytes(StandardCharsets.ISO_8859_1);
         return new String(lines, StandardCharsets.UTF_8)
                 .replaceFirst("^\uFEFF", "")
@@ -129,7 +130,7 @@ record MomentFile(
 
     /** Parses the lines of a file in their order. */
     private static final class Lines {
-        private final boolean areSigned;
+        private final boolean haveChecksums;
         private final List<RecordedMoment> moments = new ArrayList<>();
         private final List<RecordedMoment.Part> shards = new ArrayList<>();
         private boolean isAfterMoment;
@@ -137,7 +138,7 @@ record MomentFile(
         private @Nullable RecordedIncident incident;
 
         Lines(Serial serial) {
-            this.areSigned = !serial.isOfFormat1();
+            this.haveChecksums = !serial.isOfFormat1();
         }
 
         static boolean isMoment(String line) {
@@ -149,7 +150,7 @@ record MomentFile(
         }
 
         void take(String written) {
-            String line = areSigned ? CheckedText.unsigned(written) : written;
+            String line = haveChecksums ? CheckedText.withoutChecksum(written) : written;
             if (isMoment(line)) {
                 moments.add(moment(line.split(" ", -1)));
                 isAfterMoment = true;

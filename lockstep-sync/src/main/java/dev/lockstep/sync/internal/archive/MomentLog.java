@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Writes the moments of a backup. Thread-safe. */
 public final class MomentLog {
-    /** How the names of exact moments begin that nobody has chosen. */
+    /** The prefix of the names of the exact moments that {@code --moment-every} takes. */
     public static final String AUTO = "auto";
 
     private static final long MOST_BYTES = 4 << 20;
@@ -30,7 +30,7 @@ public final class MomentLog {
         this.open = archive.session();
     }
 
-    /** There is no moment for this second. */
+    /** Notes why this second has no moment. The next moment is written with that gap before it. */
     public synchronized void miss(String why) {
         gap = gap == null ? CheckedText.oneLine(why) : gap;
     }
@@ -80,7 +80,7 @@ public final class MomentLog {
 
     private static String text(List<String> before, RecordedMoment moment) {
         return Stream.concat(before.stream(), Stream.of(moment.line()))
-                .map(line -> CheckedText.signed(line) + "\n")
+                .map(line -> CheckedText.withChecksum(line) + "\n")
                 .collect(Collectors.joining());
     }
 
@@ -95,7 +95,7 @@ public final class MomentLog {
     }
 
     /** The files before this one are closed. */
-    public synchronized Serial open() {
+    public synchronized Serial firstOpenFile() {
         return open;
     }
 

@@ -26,10 +26,10 @@ public final class PlainFolder {
             throws InterruptedException {
         Path draft = into.resolve(".unfinished");
         try {
-            if (!PrivateFiles.listChosen(into).isEmpty()) {
+            if (!PrivateFiles.listUserFolder(into).isEmpty()) {
                 throw new OperatorNeededException(into + " has files; expected a new or an empty folder");
             }
-            PrivateFiles.chosen(into);
+            PrivateFiles.userFolder(into);
             PrivateFiles.folder(draft);
             try {
                 for (Map.Entry<String, SoundData> shard : shards.entrySet()) {
@@ -72,6 +72,6 @@ public final class PlainFolder {
             }
             out.force(true);
         }
-        from.file().rest();
+        from.file().freeCursors();
     }
 }

@@ -29,27 +29,27 @@ import java.util.stream.Stream;
 /** Makes files and folders that only their owner reads, and that outlast a crash of the machine. */
 final class PrivateFiles {
 
-    /** A file that seems older has got its time from a store that keeps none. */
+    /** No copy of a folder takes longer. A file that seems older comes from a store that keeps no times. */
     private static final Duration LONGEST_COPY = Duration.ofDays(1);
 
     private PrivateFiles() {}
 
     /** Makes the folder that the user has named, if there is none. */
-    static Path chosen(Path folder) throws IOException {
+    static Path userFolder(Path folder) throws IOException {
         if (!Files.isDirectory(folder)) {
-            Files.createDirectories(folder, only(folder, "rwx------"));
+            Files.createDirectories(folder, permissions(folder, "rwx------"));
             force(parent(folder));
         }
         return folder;
     }
 
-    /** Makes a folder within the chosen one, if there is none. */
+    /** Makes a folder within that one, if there is none. */
     static Path folder(Path folder) throws IOException {
-        return inherit(chosen(folder));
+        return giveToFolderOwner(userFolder(folder));
     }
 
-    /** What root makes goes to the owner of its folder, who could not read it otherwise. */
-    private static Path inherit(Path made) throws IOException {
+    /** Gives a file that root has made to the owner of its folder, who could not read it otherwise. */
+    private static Path giveToFolderOwner(Path made) throws IOException {
         PosixFileAttributeView own =
                 Files.getFileAttributeView(made, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
         if (own != null) {
@@ -69,9 +69,10 @@ final class PrivateFiles {
     /** @param refusal makes the message from the ID of the process that has the folder */
     static FolderLock lock(Path file, UnaryOperator<String> refusal) throws IOException {
         if (Files.notExists(file)) {
-            create(file).close(); // not once it is locked: to close any channel to it would release the lock
+            create(file).close(); // only before the lock: closing any channel to the file would release it
         }
-        return FolderLock.take(file, pid -> new OperatorNeededException(refusal.apply(pid)), only(file, "rw-------"))
+        return FolderLock.take(
+                        file, pid -> new OperatorNeededException(refusal.apply(pid)), permissions(file, "rw-------"))
                 .signed();
     }
 
@@ -84,9 +85,9 @@ final class PrivateFiles {
                         StandardOpenOption.TRUNCATE_EXISTING,
                         StandardOpenOption.WRITE,
                         LinkOption.NOFOLLOW_LINKS),
-                only(file, "rw-------"));
+                permissions(file, "rw-------"));
         try {
-            inherit(file);
+            giveToFolderOwner(file);
             return channel;
         } catch (IOException e) {
             channel.close();
@@ -136,7 +137,7 @@ final class PrivateFiles {
         while (Files.notExists(seen)) {
             seen = parent(seen);
         }
-        long changed = Files.getLastModifiedTime(seen).toInstant().getEpochSecond(); // tar keeps no more
+        long changed = Files.getLastModifiedTime(seen).toInstant().getEpochSecond(); // tar keeps only seconds
         long bound = (seen.equals(file.toAbsolutePath()) ? written : made).getEpochSecond();
         return changed < bound - 1 && changed > bound - LONGEST_COPY.toSeconds();
     }
@@ -151,7 +152,7 @@ final class PrivateFiles {
     }
 
     /** The entries of a folder that the user has named. */
-    static List<Path> listChosen(Path folder) throws IOException {
+    static List<Path> listUserFolder(Path folder) throws IOException {
         if (Files.isRegularFile(folder)) {
             throw new OperatorNeededException(folder + " is a file; expected a new or an empty folder");
         }
@@ -183,7 +184,7 @@ final class PrivateFiles {
         return Objects.requireNonNull(path.toAbsolutePath().getParent());
     }
 
-    private static FileAttribute<?>[] only(Path path, String rights) {
+    private static FileAttribute<?>[] permissions(Path path, String rights) {
         return isPosix(path)
                 ? new FileAttribute<?>[] {PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(rights))}
                 : new FileAttribute<?>[0];

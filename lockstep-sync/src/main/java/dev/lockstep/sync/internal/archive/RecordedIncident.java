@@ -11,7 +11,7 @@ import java.util.Locale;
  * @param lostMost whether more than half of all keys were gone
  */
 public record RecordedIncident(Instant time, String what, boolean lostMost) {
-    /** A source that had no more may well lose them in its daily work. */
+    /** A source with so few keys may lose most of them in its daily work, so that is no incident. */
     public static final int FEW_KEYS = 100;
 
     static final String WORD = "before ";

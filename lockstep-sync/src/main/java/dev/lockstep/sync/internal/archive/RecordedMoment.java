@@ -33,7 +33,7 @@ public record RecordedMoment(Instant time, List<RecordedMoment.Part> shards) {
                 : shards.stream().mapToLong(Part::keys).sum();
     }
 
-    /** The lines that it shares with the moments after it, until slots move. */
+    /** The lines with its histories and slots. The moments after it share them until slots move. */
     List<String> head() {
         return shards.stream()
                 .map(shard -> "shard " + shard.position.history() + " " + shard.slots)

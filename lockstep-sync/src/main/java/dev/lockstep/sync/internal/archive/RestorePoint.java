@@ -10,10 +10,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * The files that hold all shards as they were at one moment. Immutable.
  *
- * @param exact whether all shards were in this state at once; else each was in it within the time that one question took
+ * @param exact whether all shards were in this state at once; if not, they may be one round trip apart
  * @param name null for a moment by the clock
  * @param warnings why this may not be the data that the user expects
- * @param salvaged what each shard holds instead, if this is no moment at all; else empty
+ * @param salvaged empty for a moment. After a salvage, a sentence for each part that is missing
  */
 public record RestorePoint(
         Instant time,
@@ -49,8 +49,8 @@ public record RestorePoint(
     }
 
     /** The files of each shard. */
-    public List<ServerFiles> files(Consumer<String> warned) {
-        warnings.forEach(warned);
+    public List<ServerFiles> files(Consumer<String> listener) {
+        warnings.forEach(listener);
         return shards.stream().map(Shard::files).toList();
     }
 }

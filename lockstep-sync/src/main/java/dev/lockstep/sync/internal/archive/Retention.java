@@ -22,7 +22,7 @@ import java.util.stream.Stream;
  * of keys. It keeps all while it has no sound moment. Immutable.
  */
 public final class Retention {
-    /** A copy that is made with tar takes its time, and must not miss a file that its head lists. */
+    /** The head stops listing a file so long before its deletion, so that a slow copy by tar misses no file that its head lists. */
     private static final Duration UNLISTED_BEFORE = Duration.ofHours(1);
 
     private static final String RELEASED = ".released";
@@ -119,7 +119,8 @@ public final class Retention {
      * @param horizon moments before it expire
      * @param open the files of moments from this one on may grow
      */
-    public static void list(Archive archive, BackupFolder backup, Instant horizon, Serial open) throws IOException {
+    public static void updateHead(Archive archive, BackupFolder backup, Instant horizon, Serial open)
+            throws IOException {
         Retention soon = new Retention(backup, horizon.plus(UNLISTED_BEFORE));
         Set<Path> sound =
                 backup.timeline().named().stream().map(one -> one.file().path()).collect(Collectors.toSet());
@@ -151,16 +152,16 @@ public final class Retention {
                 listed.put(path, entry);
             }
         });
-        archive.list(listed);
+        archive.updateHead(listed);
     }
 
     /**
      * Deletes the moments that it does not keep, and the runs that no other moment needs.
      *
-     * @param written the runs that are being written
+     * @param beingWritten the runs that are being written
      * @return the runs that it has deleted
      */
-    public static List<Path> apply(BackupFolder backup, Instant horizon, Set<Path> written) throws IOException {
+    public static List<Path> apply(BackupFolder backup, Instant horizon, Set<Path> beingWritten) throws IOException {
         Retention kept = new Retention(backup, horizon);
         Set<Path> keptMoments = kept.moments.stream().map(MomentFile::path).collect(Collectors.toSet());
         List<MomentFile> moments = backup.momentFiles().stream()
@@ -168,7 +169,7 @@ public final class Retention {
                 .toList();
         List<Path> runs = backup.runs().stream()
                 .map(Run::folder)
-                .filter(run -> !kept.runs.contains(run) && !written.contains(run))
+                .filter(run -> !kept.runs.contains(run) && !beingWritten.contains(run))
                 .distinct()
                 .toList();
         if (!moments.isEmpty() || !runs.isEmpty()) {

@@ -24,23 +24,23 @@ public final class Run {
     private final Serial serial;
     private final RunIndex index;
     private final boolean isNewest;
-    /** Those of the index, but a copy of a running backup may end earlier, with one that was still open. */
+    /** The files of the index. In a copy of a running backup they may end earlier, with one that was still open. */
     private final List<RunFile> files = new ArrayList<>();
 
     private final List<RunFile> wholeFiles = new ArrayList<>();
 
     /** Up to where the files should hold the stream. */
     private final EndMark end;
-    /** Up to where they do, as far as that is known; null without the snapshot. */
+    /** Up to where they really hold it, as far as that is known; null without the snapshot. */
     private final @Nullable EndMark intact;
 
     private final @Nullable String damage;
 
     /**
      * @param isNewest whether no later process has continued the run
-     * @param spoiled files that were read, and found to be damaged
+     * @param damagedFiles files that were read, and found to be damaged
      */
-    Run(int shard, Serial serial, RunIndex index, boolean isNewest, Set<Path> spoiled) throws IOException {
+    Run(int shard, Serial serial, RunIndex index, boolean isNewest, Set<Path> damagedFiles) throws IOException {
         this.shard = shard;
         this.serial = serial;
         this.index = index;
@@ -57,7 +57,7 @@ public final class Run {
             if (file.isClosed() && wrong == null) {
                 wholeFiles.add(file);
             }
-            if (found == null && (wrong != null || spoiled.contains(file.plain()))) {
+            if (found == null && (wrong != null || damagedFiles.contains(file.plain()))) {
                 found = wrong != null ? wrong : file.onDisk() + " is damaged";
                 damaged = file;
             }
@@ -66,7 +66,7 @@ public final class Run {
         this.end = last().isClosed() ? last().closedAt() : endOfOpen();
         this.intact = damaged == null
                 ? end
-                : damaged.number() == 0 ? null : soundPart(damaged, spoiled.contains(damaged.plain()));
+                : damaged.number() == 0 ? null : soundPart(damaged, damagedFiles.contains(damaged.plain()));
     }
 
     /** How far the marks of a damaged increment vouch for it. */
@@ -99,14 +99,14 @@ public final class Run {
     private EndMark endOfOpen() throws IOException {
         RunFile open = last();
         long size = PrivateFiles.size(open.plain());
-        EndMark told = index.told();
+        EndMark indexed = index.endOfOpen();
         EndMark found = null;
         if (size < 0 && Files.exists(open.onDisk())) { // it was closed and packed after the index was copied
             found = IncrementScan.upTo(open, Long.MAX_VALUE, Long.MAX_VALUE).end();
         } else if (open.hasMarks()) {
             found = EndMark.last(open.plain());
-        } else if (told != null && told.bytes() <= size) {
-            found = told;
+        } else if (indexed != null && indexed.bytes() <= size) {
+            found = indexed;
         } else if (size > 0) {
             found = IncrementScan.upTo(open, size, Long.MAX_VALUE).end();
         }
@@ -148,8 +148,8 @@ public final class Run {
 
     /** When the backup last wrote to it. */
     Instant writtenAt() {
-        EndMark told = index.told();
-        return told == null ? end.time() : told.time();
+        EndMark indexed = index.endOfOpen();
+        return indexed == null ? end.time() : indexed.time();
     }
 
     /** Whether any bytes of its snapshot are left. */
@@ -175,12 +175,12 @@ public final class Run {
 
     /** Whether all that its index names is there, and it ends in one of these histories. */
     public boolean canContinue(Set<String> histories) {
-        boolean knowsDatabase = end.database() >= 0 && (index.told() != null || !index.isOfFormat1());
+        boolean knowsDatabase = end.database() >= 0 && (index.endOfOpen() != null || !index.isOfFormat1());
         return isNewest && damage == null && !wasCopiedEarly() && knowsDatabase && histories.contains(index.history());
     }
 
     /** Whether it would hold a position if no file were damaged. */
-    boolean lists(Position position) {
+    boolean wouldHold(Position position) {
         return position.offset() <= end.offset() && index.passes(position);
     }
 

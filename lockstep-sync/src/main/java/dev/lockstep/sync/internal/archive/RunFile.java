@@ -94,7 +94,7 @@ record RunFile(Path plain, int number, long start, @Nullable EndMark end, String
     }
 
     /** Whether it fails its checksum. An increment of format 1 never does: only a load can find out where its damage begins. */
-    static boolean isSpoiled(ServerFiles.Part part) {
+    static boolean failsChecksum(ServerFiles.Part part) {
         if (part.sha256() == null || part.path().getFileName().toString().matches("[^-]*\\.aof")) {
             return false;
         }

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * @param lineage its histories, each with the offset from which the run follows it
  * @param files the snapshot, and the increments without a gap. Only the last may be open
  * @param secretNames under which its source has run renamed commands
- * @param told how far the open increment is on the disk, in format 1; null if only the increment can tell
+ * @param endOfOpen how far the open increment is on the disk, in format 1; null if only the increment itself shows that
  */
 record RunIndex(
         Path path,
@@ -31,7 +31,7 @@ record RunIndex(
         List<Position> lineage,
         List<RunFile> files,
         Set<String> secretNames,
-        @Nullable EndMark told) {
+        @Nullable EndMark endOfOpen) {
     static final String PREFIX = "index-";
 
     /** With the manifest, this file is the index of format 1. */
@@ -113,7 +113,7 @@ record RunIndex(
     private static RunIndex withManifest(Path path, Instant begun, List<Position> lineage, String[] end)
             throws IOException {
         Path run = Objects.requireNonNull(path.getParent());
-        EndMark told = mark(end[1], end[2], Files.getLastModifiedTime(path).toInstant(), end[4]);
+        EndMark endOfOpen = mark(end[1], end[2], Files.getLastModifiedTime(path).toInstant(), end[4]);
         List<RunFile> files = new ArrayList<>();
         try {
             Path manifest = RunFile.manifest(run);
@@ -126,7 +126,9 @@ record RunIndex(
                 String sum = pairs.get("sha256");
                 if (sum != null) {
                     long offset = CheckedText.number(pairs.getOrDefault("endoffset", ""));
-                    int database = offset == told.offset() ? told.database() : 0; // only the last one is ever continued
+                    int database = offset == endOfOpen.offset()
+                            ? endOfOpen.database()
+                            : 0; // only the last one is ever continued
                     file = file.closed(
                             new EndMark(offset, database, begun, CheckedText.number(pairs.getOrDefault("size", ""))),
                             sum);
@@ -136,7 +138,8 @@ record RunIndex(
             RunFile last = files.get(files.size() - 1);
             // The writer lists an increment before this file names it, and a copy may have either from an earlier time.
             boolean namesLast = CheckedText.number(end[3]) == last.number();
-            boolean agrees = told.offset() == (last.isClosed() ? last.closedAt().offset() : last.start());
+            boolean agrees =
+                    endOfOpen.offset() == (last.isClosed() ? last.closedAt().offset() : last.start());
             return new RunIndex(
                     path,
                     begun,
@@ -144,8 +147,10 @@ record RunIndex(
                     files,
                     Set.of(),
                     namesLast && !last.isClosed()
-                            ? told
-                            : agrees ? new EndMark(told.offset(), told.database(), told.time(), 0) : null);
+                            ? endOfOpen
+                            : agrees
+                                    ? new EndMark(endOfOpen.offset(), endOfOpen.database(), endOfOpen.time(), 0)
+                                    : null);
         } catch (OperatorNeededException | IllegalArgumentException e) {
             throw new IllegalArgumentException(
                     "its manifest is not that of a backup (" + e.getMessage()
@@ -163,8 +168,8 @@ record RunIndex(
     }
 
     /**
-     * The name under which it is uploaded, which comes just before its own. The file itself may name further increments before the
-     * upload reads it, and the copy would lack those.
+     * The name of the frozen copy that is uploaded in its place, which sorts just before its own. The index itself could name further
+     * increments by the time that the upload reads it, and the upload would lack those.
      */
     Path handedAs() {
         Serial serial = Serial.parse(path.getFileName().toString(), PREFIX);

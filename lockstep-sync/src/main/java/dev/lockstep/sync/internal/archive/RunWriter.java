@@ -43,19 +43,19 @@ public final class RunWriter implements AutoCloseable {
     private final Instant begun;
     private final List<RunFile> files;
     private final List<Position> lineage;
-    private final ByteBuf waiting = Unpooled.buffer(CHUNK);
+    private final ByteBuf unwritten = Unpooled.buffer(CHUNK);
     private final ByteBuf unit = Unpooled.buffer();
     private final MessageDigest sum = DataFile.newSha256();
     private final CRC32C crc = new CRC32C();
     private final Set<String> secretNames;
-    private boolean isIndexOld;
+    private boolean isIndexStale;
     private EndMark saved;
     private FileChannel out;
     private long bytes;
     private long offset;
     private int database;
 
-    /** What a reader of the open increment knows at its end; -1 if it must be told. */
+    /** The offset and the database that a reader has at the end of the open increment; -1 if the file must state them first. */
     private long offsetInFile = -1;
 
     private int databaseInFile = -1;
@@ -87,8 +87,8 @@ public final class RunWriter implements AutoCloseable {
     }
 
     /**
-     * Closes the increment that a failure has left open, as far as it is sound. That of another process gets a new name: this may be
-     * an old copy of the folder, and the whole increment may have been uploaded since.
+     * Closes the increment that a failure has left open, as far as it is sound. The increment of another process gets a new name:
+     * this may be an old copy of the folder, whose upload must not overwrite the whole increment.
      */
     private void adopt(RunFile former, EndMark listed) throws IOException {
         EndMark end = former.hasMarks() && listed.bytes() > 0
@@ -171,7 +171,7 @@ public final class RunWriter implements AutoCloseable {
 
     private void writeIndex() throws IOException {
         new RunIndex(indexPath(), begun, lineage, files, secretNames, null).write();
-        isIndexOld = false;
+        isIndexStale = false;
     }
 
     private FileChannel nextIncrement() throws IOException {
@@ -194,20 +194,20 @@ public final class RunWriter implements AutoCloseable {
     public void follow(String history) {
         if (!history.equals(lineage.get(lineage.size() - 1).history())) {
             lineage.add(new Position(history, offset));
-            isIndexOld = true;
+            isIndexStale = true;
         }
     }
 
     /** The source has run a command under this name. A target with the same settings knows it only by that. */
     public void renamed(String secretName) {
-        isIndexOld |= secretNames.add(CheckedText.oneLine(secretName));
+        isIndexStale |= secretNames.add(CheckedText.oneLine(secretName));
     }
 
-    /** @param kept gives each command as it is written, or null to leave it out */
-    public void append(Unit next, IntFunction<@Nullable CommandWords> kept) throws IOException {
+    /** @param storedForm gives each command as it is written, or null to leave it out */
+    public void append(Unit next, IntFunction<@Nullable CommandWords> storedForm) throws IOException {
         unit.clear();
         for (int i = 0; i < next.count(); i++) {
-            CommandWords words = kept.apply(i);
+            CommandWords words = storedForm.apply(i);
             if (words == null) {
                 continue;
             }
@@ -226,23 +226,23 @@ public final class RunWriter implements AutoCloseable {
                 EXEC.writeTo(unit);
             }
             if (offsetInFile < 0 || offsetInFile + unit.readableBytes() != next.to()) {
-                waiting.writeCharSequence(IncrementScan.OFFSET + next.to() + "\r\n", StandardCharsets.US_ASCII);
+                unwritten.writeCharSequence(IncrementScan.OFFSET + next.to() + "\r\n", StandardCharsets.US_ASCII);
             }
             offsetInFile = next.to();
-            waiting.writeBytes(unit);
+            unwritten.writeBytes(unit);
         }
         offset = next.to();
         database = next.databaseAfter();
-        if (waiting.readableBytes() >= CHUNK) {
+        if (unwritten.readableBytes() >= CHUNK) {
             write();
         }
     }
 
     private void write() throws IOException {
-        put(out, waiting.nioBuffer());
-        waiting.clear();
-        if (waiting.capacity() > 4 * CHUNK) { // a large value is over
-            waiting.capacity(CHUNK);
+        put(out, unwritten.nioBuffer());
+        unwritten.clear();
+        if (unwritten.capacity() > 4 * CHUNK) { // a large value is over
+            unwritten.capacity(CHUNK);
             unit.clear().capacity(CHUNK);
         }
     }
@@ -260,7 +260,7 @@ public final class RunWriter implements AutoCloseable {
         return new EndMark(at, selected, now, bytes);
     }
 
-    /** Puts all on the disk, and begins the next increment if this one is large, or is to be closed. */
+    /** Puts everything on the disk, and begins the next increment if this one is large, or is to be closed. */
     public void commit(Instant now, boolean closes) throws IOException {
         save(now);
         if (bytes >= MOST_BYTES || (bytes > 0 && closes)) {
@@ -271,7 +271,7 @@ public final class RunWriter implements AutoCloseable {
 
     private void save(Instant now) throws IOException {
         write();
-        if (isIndexOld) {
+        if (isIndexStale) {
             writeIndex();
         }
         if (offset != saved.offset()) {
@@ -285,7 +285,7 @@ public final class RunWriter implements AutoCloseable {
         files.set(files.size() - 1, last().closed(saved, HexFormat.of().formatHex(sum.digest())));
     }
 
-    /** Puts all on the disk, and closes the last increment. */
+    /** Puts everything on the disk, and closes the last increment. */
     public void finish(Instant now) throws IOException {
         save(now);
         if (bytes > 0) {

@@ -44,7 +44,7 @@ final class Salvage {
                 Comparator.comparing(Piece::seenAt).thenComparing(Piece::time).reversed());
 
         List<RestorePoint.Shard> shards = new ArrayList<>();
-        List<String> told = new ArrayList<>(backup.damage());
+        List<String> leftOut = new ArrayList<>(backup.damage());
         BitSet lacking = SlotSets.all();
         Instant latest = Instant.EPOCH;
         for (Piece piece : pieces) {
@@ -61,16 +61,16 @@ final class Salvage {
             others.andNot(owned);
             shards.add(RestorePoint.Shard.of(
                     piece.run,
-                    piece.run.upTo(piece.offset, (file, damage) -> told.add(damage)),
+                    piece.run.upTo(piece.offset, (file, damage) -> leftOut.add(damage)),
                     new ShardSlots(SlotRange.of(owned), SlotRange.of(others))));
-            told.add("What was written to " + Run.SHARD + piece.run.shard() + " after " + piece.time);
+            leftOut.add("What was written to " + Run.SHARD + piece.run.shard() + " after " + piece.time);
             latest = piece.time.isAfter(latest) ? piece.time : latest;
         }
         if (!lacking.isEmpty() && pieces.stream().allMatch(piece -> piece.slots != null)) {
-            told.add("The keys of the slots " + SlotRange.text(SlotRange.of(lacking))
+            leftOut.add("The keys of the slots " + SlotRange.text(SlotRange.of(lacking))
                     + ", of which there is no whole snapshot");
         }
-        return shards.isEmpty() ? null : new RestorePoint(latest, false, null, shards, List.of(), told);
+        return shards.isEmpty() ? null : new RestorePoint(latest, false, null, shards, List.of(), leftOut);
     }
 
     /** Runs overlap, so a damaged one may end before the one that it followed. */

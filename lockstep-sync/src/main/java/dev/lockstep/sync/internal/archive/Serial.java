@@ -14,8 +14,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The part of a file's name that no other backup uses, such as {@code 1798429067-9f3a61c2d05b}. So a copy that never deletes never loses
- * anything, whatever is uploaded into it.
+ * The part of a file's name that no other backup uses, such as {@code 1798429067-9f3a61c2d05b}. So an upload never overwrites
+ * the file of another backup.
  *
  * @param number grows within a folder. It is the second of the clock unless that is behind, so it also orders the files of two folders
  * @param tag random, and the same for all files of one process; empty in format 1, which counted from 1

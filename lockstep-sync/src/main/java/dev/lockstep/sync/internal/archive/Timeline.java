@@ -44,7 +44,9 @@ final class Timeline {
     private final List<Stretch> stretches = new ArrayList<>();
     private final List<Stretch> named = new ArrayList<>();
     private final List<String> damage = new ArrayList<>();
-    private @Nullable String missing;
+
+    /** Why moments are missing before the next stretch; null if none are. */
+    private @Nullable String pendingGap;
 
     Timeline(List<Run> runs, BiPredicate<Run, Position> holds, List<MomentFile> byClock, List<MomentFile> byName)
             throws IOException {
@@ -54,7 +56,7 @@ final class Timeline {
             try {
                 add(file);
             } catch (NoSuchFileException e) {
-                missing = NO_DATA; // a running backup has just deleted it
+                pendingGap = NO_DATA; // a running backup has just deleted it
             }
         }
         for (MomentFile file : byName) {
@@ -67,7 +69,7 @@ final class Timeline {
     }
 
     private void add(MomentFile file) throws IOException {
-        missing = file.gap() == null ? missing : file.gap();
+        pendingGap = file.gap() == null ? pendingGap : file.gap();
         List<Run> needed = runsOf(file.first());
         if (!needed.isEmpty() && needed.equals(runsOf(file.last()))) {
             begin(file, file.first(), file.last(), needed); // offsets only grow, so these runs hold all between
@@ -79,7 +81,7 @@ final class Timeline {
         for (RecordedMoment moment : content.moments()) {
             needed = runsOf(moment);
             if (needed.isEmpty()) {
-                missing = missing == null ? NO_DATA : missing;
+                pendingGap = pendingGap == null ? NO_DATA : pendingGap;
             } else if (needed.equals(before)) {
                 Stretch last = stretches.remove(stretches.size() - 1);
                 stretches.add(new Stretch(file, last.first, moment, needed, last.gap));
@@ -95,10 +97,10 @@ final class Timeline {
         if (!stretches.isEmpty()) {
             Instant before = stretches.get(stretches.size() - 1).last.time();
             boolean isFar = first.time().isAfter(before.plus(MomentLimits.GAP_WHEN_READING));
-            gap = missing == null && isFar ? "the backup has no moment of that time" : missing;
+            gap = pendingGap == null && isFar ? "the backup has no moment of that time" : pendingGap;
         }
         stretches.add(new Stretch(file, first, last, needed, gap));
-        missing = null;
+        pendingGap = null;
     }
 
     /** For each position the run with the latest snapshot that holds it; none if one position is in no run. */
@@ -129,8 +131,8 @@ final class Timeline {
         return named;
     }
 
-    /** Those for which the primaries were asked. The moment before an incident is known only by its name. */
-    Stream<Stretch> asked() {
+    /** The moments that a time can choose. The moment before an incident can be chosen only by its name. */
+    Stream<Stretch> reachableByTime() {
         return Stream.concat(stretches.stream(), exact());
     }
 

@@ -28,7 +28,7 @@ public final class BackupSource implements AutoCloseable {
 
     private final ServerAccess source;
 
-    /** Writes the spools. A slow disk must not delay the answers for a moment. */
+    /** Its event loop writes the spools. It is a second one, so that a slow disk does not delay the moments. */
     private final ServerAccess streams;
 
     private final BackupOptions options;
@@ -91,14 +91,14 @@ public final class BackupSource implements AutoCloseable {
             }
         }
         DeploymentIdentity identity = DeploymentIdentity.of(source, clusterNodes);
-        Archive.Source facts = new Archive.Source(
+        Archive.Source described = new Archive.Source(
                 source.deployment().toString().replaceFirst("://[^/]*@", "://").replaceFirst("\\?[^#]*", ""),
                 identity.toString(),
                 identity::isSameAs,
                 shards().stream()
                         .flatMap(shard -> Shards.histories(shard).stream())
                         .collect(Collectors.toSet()));
-        return Archive.open(folder, facts, options.keep, now, options.listener::warning);
+        return Archive.open(folder, described, options.keep, now, options.listener::warning);
     }
 
     private void report(Preflight.Finding finding) {

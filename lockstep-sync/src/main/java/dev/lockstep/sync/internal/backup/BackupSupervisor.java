@@ -15,10 +15,12 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 
-/** One run of a {@code Backup}: it takes the moments, looks after the recorders, and tidies the folder, each on its own thread. */
+/** Runs a {@code Backup}. It takes the moments, supervises the recorders, and tidies the folder, each on its own thread. */
 public final class BackupSupervisor {
     private static final long SECOND = 1_000;
-    private static final Duration PATIENCE = Duration.ofMinutes(5);
+
+    /** How long {@code --once} waits while warnings keep coming. */
+    private static final Duration LONGEST_TROUBLE = Duration.ofMinutes(5);
 
     private final BackupSource source;
     private final Archive archive;
@@ -26,12 +28,12 @@ public final class BackupSupervisor {
     private final Clock clock;
     private final Instant began;
     private final BackupWarnings warnings;
-    private final MomentLog log;
+    private final MomentLog momentLog;
     private final Incidents incidents;
     private final Recorders recorders;
-    private final FileRotation closing;
+    private final FileRotation rotation;
     private final Tidying tidying;
-    private final ClosedFiles closed;
+    private final ClosedFiles closedFiles;
     private final SoundnessReport report;
 
     /** When a recorder was last seen to wait for a snapshot, or to need a new one. */
@@ -48,14 +50,14 @@ public final class BackupSupervisor {
         this.report = new SoundnessReport(options.listener::event, this::warn, began);
         this.unsettledAt = began;
 
-        this.log = new MomentLog(archive);
+        this.momentLog = new MomentLog(archive);
         this.incidents = new Incidents(archive.lastRead());
         Recorder.Context context = new Recorder.Context(
                 archive, options.every, clock, incidents, source.names(), options.listener::event, this::warn);
         this.recorders = new Recorders(context, source.streams(clock));
-        this.closing = new FileRotation(log, recorders, options.uploadLag, began);
-        this.tidying = new Tidying(context, log, options.deletes);
-        this.closed = new ClosedFiles(
+        this.rotation = new FileRotation(momentLog, recorders, options.uploadLag, began);
+        this.tidying = new Tidying(context, momentLog, options.deletes);
+        this.closedFiles = new ClosedFiles(
                 archive.folder(), options.packs, options.after, options.uploadLag, clock, tidying::delayed);
     }
 
@@ -71,7 +73,7 @@ public final class BackupSupervisor {
         Thread tidy = new Thread(this::keepTidying, "lockstep-tidy");
         try {
             moments.start();
-            for (long since = clock.millis(); !(turn() && once); since = clock.millis()) {
+            for (long since = clock.millis(); !(supervise() && once); since = clock.millis()) {
                 // Tidying must know the runs to spare, and must not upload an index that is being replaced.
                 if (tidy.getState() == Thread.State.NEW && !recorders.areResuming()) {
                     tidy.start();
@@ -80,43 +82,43 @@ public final class BackupSupervisor {
                     throw new SyncException(
                             "A thread of the backup has failed with the error that is printed above. Start the backup again: it continues");
                 }
-                if (once && warnings.haveLasted(PATIENCE, clock.instant())) {
+                if (once && warnings.haveLasted(LONGEST_TROUBLE, clock.instant())) {
                     throw new SyncException(
                             "The backup was held up for five minutes, and has no new moment. Its warnings say why");
                 }
-                rest(once ? SECOND / 4 : SECOND, since);
+                pause(once ? SECOND / 4 : SECOND, since);
             }
         } finally {
-            Thread.interrupted(); // each step below must be waited for
+            Thread.interrupted(); // clears the flag, or the joins below would not wait
             for (Thread thread : List.of(moments, tidy)) {
                 thread.interrupt();
                 thread.join();
             }
             recorders.endAll();
             if (!once) {
-                tryTo(this::end);
+                tryTidying(this::finish);
             }
         }
-        end();
+        finish();
     }
 
     /** Puts the last moments on the disk, and hands the last files on. */
-    private void end() throws IOException, InterruptedException {
-        log.close();
+    private void finish() throws IOException, InterruptedException {
+        momentLog.close();
         BackupFolder backup = archive.read();
         backup.force(); // a recorder that has failed has not closed its increment
-        incidents.name(backup, archive.folder(), Instant.MAX, options.listener::warning);
+        incidents.nameMomentsBefore(backup, archive.folder(), Instant.MAX, options.listener::warning);
         tidying.spare(recorders.runs(), backup.latestOf(archive.session()).isEmpty());
-        tidying.turn(closed);
+        tidying.tidy(closedFiles);
     }
 
-    /** Each turn reads what describes the whole folder, so a large one gets fewer turns. */
-    private void rest(long leastMillis, long turnBegan) throws InterruptedException {
-        Thread.sleep(Math.max(leastMillis, Math.min(10 * SECOND, 10 * (clock.millis() - turnBegan))));
+    /** Each round reads all indexes of the folder. So it pauses ten times as long as the round took, up to ten seconds. */
+    private void pause(long leastMillis, long roundBegan) throws InterruptedException {
+        Thread.sleep(Math.max(leastMillis, Math.min(10 * SECOND, 10 * (clock.millis() - roundBegan))));
     }
 
-    /** Returns whether the folder has a sound moment of this process, later than the snapshots that were due at its start. */
-    private boolean turn() throws InterruptedException {
+    /** One round. Returns whether this process has a sound moment that is later than all snapshots that were due. */
+    private boolean supervise() throws InterruptedException {
         BackupFolder backup;
         try {
             backup = archive.read();
@@ -124,11 +126,11 @@ public final class BackupSupervisor {
             warn(String.valueOf(e.getMessage()));
             return false;
         }
-        recorders.turn(source.shards(), backup);
+        recorders.follow(source.shards(), backup);
         Instant now = clock.instant();
         Instant latest = backup.latestOf(archive.session()).orElse(null);
         report.update(backup, latest, unsettledAt, now);
-        writeMoments(backup, now);
+        closeAndNameMoments(backup, now);
         boolean awaitsFirstMoment =
                 latest == null && began.plus(MomentLimits.LONGEST_DELAY).isAfter(now);
         tidying.spare(recorders.runs(), incidents.hasUnnamed() || awaitsFirstMoment);
@@ -137,10 +139,10 @@ public final class BackupSupervisor {
     }
 
     /** Closes the file of moments if that is due, and names the moments before incidents. */
-    private void writeMoments(BackupFolder backup, Instant now) throws InterruptedException {
+    private void closeAndNameMoments(BackupFolder backup, Instant now) throws InterruptedException {
         try {
-            closing.turn(backup, now);
-            incidents.name(backup, archive.folder(), now, options.listener::warning);
+            rotation.closeIfDue(backup, now);
+            incidents.nameMomentsBefore(backup, archive.folder(), now, options.listener::warning);
         } catch (IOException e) {
             if (Thread.interrupted()) {
                 throw new InterruptedException();
@@ -161,7 +163,7 @@ public final class BackupSupervisor {
                     RecordedMoment moment = moments.nextByClock();
                     tidying.clockIsAhead(moments.clockAhead(moment));
                     incidents.see(moment);
-                    log.add(moment);
+                    momentLog.add(moment);
                     if (options.momentEvery != null
                             && Duration.between(lastExact, moment.time()).abs().compareTo(options.momentEvery) >= 0) {
                         lastExact = moment.time();
@@ -171,7 +173,7 @@ public final class BackupSupervisor {
                     if (Thread.interrupted()) {
                         return;
                     }
-                    log.miss(String.valueOf(e.getMessage()));
+                    momentLog.miss(String.valueOf(e.getMessage()));
                     warn("The backup has no moment for now, because " + e.getMessage());
                 }
             }
@@ -193,7 +195,7 @@ public final class BackupSupervisor {
         try {
             while (true) {
                 long since = clock.millis();
-                rest(tryTo(() -> tidying.turn(closed)) ? 2 * SECOND : 15 * SECOND, since);
+                pause(tryTidying(() -> tidying.tidy(closedFiles)) ? 2 * SECOND : 15 * SECOND, since);
             }
         } catch (InterruptedException e) {
             // the backup ends
@@ -204,9 +206,9 @@ public final class BackupSupervisor {
         void run() throws IOException, InterruptedException;
     }
 
-    private boolean tryTo(Step tidy) throws InterruptedException {
+    private boolean tryTidying(Step step) throws InterruptedException {
         try {
-            tidy.run();
+            step.run();
             return true;
         } catch (IOException | OperatorNeededException e) {
             if (Thread.interrupted()) {

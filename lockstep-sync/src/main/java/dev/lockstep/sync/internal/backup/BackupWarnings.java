@@ -17,7 +17,7 @@ final class BackupWarnings {
     private final Consumer<String> listener;
     private final Map<String, Instant> passedOn = new HashMap<>();
     private @Nullable Instant troubledSince;
-    private Instant last = Instant.MIN;
+    private Instant lastWarning = Instant.MIN;
 
     BackupWarnings(Consumer<String> listener) {
         this.listener = listener;
@@ -25,7 +25,7 @@ final class BackupWarnings {
 
     synchronized void add(String text, Instant now) {
         troubledSince = isQuiet(now) ? now : troubledSince;
-        last = now;
+        lastWarning = now;
         passedOn.values().removeIf(time -> time.plus(REPEAT).isBefore(now));
         if (passedOn.putIfAbsent(text, now) == null) {
             listener.accept(text);
@@ -39,6 +39,6 @@ final class BackupWarnings {
     }
 
     private boolean isQuiet(Instant now) {
-        return !last.plus(QUIET).isAfter(now);
+        return !lastWarning.plus(QUIET).isAfter(now);
     }
 }

@@ -14,7 +14,7 @@ import java.time.Instant;
 
 /** Adds an exact moment to a backup that is running, in this process or another. */
 public final class ExactMoment {
-    private static final long LOOK_MILLIS = 100;
+    private static final long POLL_MILLIS = 100;
 
     private ExactMoment() {}
 
@@ -22,11 +22,11 @@ public final class ExactMoment {
     public static void add(BackupSource source, Path folder, String name, Clock clock)
             throws IOException, RetryLaterException, InterruptedException {
         BackupFolder backup = BackupFolder.open(folder);
-        long patience = MomentLimits.LONGEST_DELAY.toSeconds();
+        long seconds = MomentLimits.LONGEST_DELAY.toSeconds();
         if (backup.latestTime()
-                .filter(time -> Duration.between(time, clock.instant()).abs().toSeconds() < patience)
+                .filter(time -> Duration.between(time, clock.instant()).abs().toSeconds() < seconds)
                 .isEmpty()) {
-            throw new SyncException("The backup in " + folder + " has no moment of the last " + patience
+            throw new SyncException("The backup in " + folder + " has no moment of the last " + seconds
                     + " s; expected a running one. Start lockstep backup, and wait until it is sound");
         }
         if (backup.hasName(name)) {
@@ -36,17 +36,17 @@ public final class ExactMoment {
         try (MomentSource moments = source.moments(clock)) {
             file = MomentLog.addNamed(folder, name, moments.exact(), null);
         }
-        Instant until = clock.instant().plusSeconds(patience);
+        Instant until = clock.instant().plusSeconds(seconds);
         for (backup = backup.reopen();
                 backup.named().stream().noneMatch(one -> one.name().equals(name));
                 backup = backup.reopen()) {
             if (clock.instant().isAfter(until)) {
                 Files.delete(file);
                 throw new SyncException(
-                        "The writes up to the moment '" + name + "' have not reached " + folder + " within " + patience
+                        "The writes up to the moment '" + name + "' have not reached " + folder + " within " + seconds
                                 + " s, so the moment is dropped. Check that the backup runs, with this source");
             }
-            Thread.sleep(LOOK_MILLIS);
+            Thread.sleep(POLL_MILLIS);
         }
         backup.force();
     }

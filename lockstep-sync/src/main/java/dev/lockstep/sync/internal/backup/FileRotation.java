@@ -12,30 +12,30 @@ import java.util.List;
  * Closes the file of moments, and then the increments that hold them, so that the closed files alone are a backup. It does so at
  * intervals, after each snapshot, and after each moment that a person or an incident has named. Confined to one thread.
  */
-public final class FileRotation {
+final class FileRotation {
     /** A shard that is held up must not keep the writes of the others from the upload. */
-    private static final Duration PATIENCE = Duration.ofSeconds(10);
+    private static final Duration LONGEST_WAIT = Duration.ofSeconds(10);
 
     private final MomentLog log;
     private final Recorders recorders;
     private final Duration every;
     private Instant closedAt;
     private boolean waitsForWrites;
-    private List<Path> runs = List.of();
-    private String name = "";
+    private List<Path> runsAtClose = List.of();
+    private String nameAtClose = "";
 
-    /** @param lag by how much an upload may be behind, which needs some of that time for itself */
-    public FileRotation(MomentLog log, Recorders recorders, Duration lag, Instant now) {
+    /** @param lag by how much an upload may be behind. A third of that time is left for the upload itself */
+    FileRotation(MomentLog log, Recorders recorders, Duration lag, Instant now) {
         this.log = log;
         this.recorders = recorders;
         this.every = lag.multipliedBy(2).dividedBy(3);
         this.closedAt = now;
     }
 
-    public void turn(BackupFolder backup, Instant now) throws IOException {
+    void closeIfDue(BackupFolder backup, Instant now) throws IOException {
         Duration passed = Duration.between(closedAt, now).abs();
         if (waitsForWrites) {
-            if (backup.latestTime().filter(closedAt::isBefore).isPresent() || passed.compareTo(PATIENCE) > 0) {
+            if (backup.latestTime().filter(closedAt::isBefore).isPresent() || passed.compareTo(LONGEST_WAIT) > 0) {
                 recorders.closeIncrements();
                 waitsForWrites = false;
             }
@@ -44,10 +44,10 @@ public final class FileRotation {
         String lastName = backup.named().stream()
                 .map(BackupFolder.Named::name)
                 .filter(one -> !one.startsWith(MomentLog.AUTO + "-"))
-                .reduce(name, (earlier, later) -> later);
-        if (passed.compareTo(every) > 0 || !runs.equals(backup.latestRuns()) || !name.equals(lastName)) {
-            runs = backup.latestRuns();
-            name = lastName;
+                .reduce(nameAtClose, (earlier, later) -> later);
+        if (passed.compareTo(every) > 0 || !runsAtClose.equals(backup.latestRuns()) || !nameAtClose.equals(lastName)) {
+            runsAtClose = backup.latestRuns();
+            nameAtClose = lastName;
             closedAt = now;
             waitsForWrites = true;
             log.close();

@@ -25,15 +25,15 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Notices that a source has lost keys, and names the moment before that. Thread-safe. Time is an argument. */
-public final class Incidents {
+final class Incidents {
     /** The stream shows a flush, and the moments show its effect. Both should come into one report. */
     private static final Duration GATHERING = Duration.ofSeconds(2);
 
-    /** Some applications flush all the time. */
-    private static final Duration BETWEEN_EQUALS = Duration.ofSeconds(10);
+    /** Equal flushes within this time are one incident, since some applications flush all the time. */
+    private static final Duration BETWEEN_EQUAL_FLUSHES = Duration.ofSeconds(10);
 
-    /** A source that shrinks more slowly than by half in this time is left alone. */
-    private static final Duration MEMORY = Duration.ofDays(1);
+    /** It is no incident if a source takes longer than this to lose half of its keys. */
+    private static final Duration LOOK_BACK = Duration.ofDays(1);
 
     private static final String NO_MOMENT = ", and the backup has no moment from before that";
 
@@ -50,25 +50,25 @@ public final class Incidents {
         }
     }
 
-    /** @param full the last moment that had the keys */
-    private record Loss(RecordedMoment full, RecordedIncident incident) {}
+    /** @param withKeys the last moment that had the keys */
+    private record Loss(RecordedMoment withKeys, RecordedIncident incident) {}
 
     private final List<Flush> flushes = new ArrayList<>();
     private final List<Loss> losses = new ArrayList<>();
     private final Map<String, Instant> flushedAt = new HashMap<>();
     private @Nullable RecordedMoment last;
-    private @Nullable RecordedMoment full;
-    private long most;
+    private @Nullable RecordedMoment withKeys;
+    private long peakKeys;
 
-    /** Goes on from what the folder has seen since its last loss, so that one between two runs is noticed too. */
-    public Incidents(BackupFolder backup) {
+    /** Replays the folder's moments since its last loss, so that it also notices a loss while no backup was running. */
+    Incidents(BackupFolder backup) {
         Instant since = Stream.concat(
                         backup.named().stream()
                                 .map(BackupFolder.Named::incident)
                                 .filter(Objects::nonNull)
                                 .filter(RecordedIncident::lostMost)
                                 .map(RecordedIncident::time),
-                        backup.latestTime().map(time -> time.minus(MEMORY)).stream())
+                        backup.latestTime().map(time -> time.minus(LOOK_BACK)).stream())
                 .max(Comparator.naturalOrder())
                 .orElse(Instant.MIN);
         backup.periods().stream()
@@ -79,43 +79,46 @@ public final class Incidents {
     }
 
     /** Call this for each moment by the clock. */
-    public synchronized void see(RecordedMoment moment) {
+    synchronized void see(RecordedMoment moment) {
         long keys = moment.keys();
         if (keys < 0) {
             return;
         }
         RecordedMoment before = last;
-        boolean isNew = before != null && !moment.histories().containsAll(before.histories());
-        if (full != null && 2 * keys < most && (most > RecordedIncident.FEW_KEYS || (isNew && keys == 0))) {
-            String what = (isNew ? "The source has come back with " : "The source has only ")
-                    + RecordedIncident.count(keys) + " of " + RecordedIncident.count(most) + " keys";
-            losses.add(new Loss(full, new RecordedIncident(moment.time(), what, true)));
-            most = 0;
-        } else if (before != null && isNew) {
+        boolean hasNewHistory = before != null && !moment.histories().containsAll(before.histories());
+        if (withKeys != null
+                && 2 * keys < peakKeys
+                && (peakKeys > RecordedIncident.FEW_KEYS || (hasNewHistory && keys == 0))) {
+            String what = (hasNewHistory ? "The source has come back with " : "The source has only ")
+                    + RecordedIncident.count(keys) + " of " + RecordedIncident.count(peakKeys) + " keys";
+            losses.add(new Loss(withKeys, new RecordedIncident(moment.time(), what, true)));
+            peakKeys = 0;
+        } else if (before != null && hasNewHistory) {
             emptiedShard(before, moment)
                     .ifPresent(what -> losses.add(new Loss(before, new RecordedIncident(moment.time(), what, false))));
         }
-        if (full == null || Duration.between(full.time(), moment.time()).abs().compareTo(MEMORY) > 0) {
-            most = 0;
+        if (withKeys == null
+                || Duration.between(withKeys.time(), moment.time()).abs().compareTo(LOOK_BACK) > 0) {
+            peakKeys = 0;
         }
-        if (keys >= most - most / 100) {
-            most = Math.max(most, keys);
-            full = moment;
+        if (keys >= peakKeys - peakKeys / 100) {
+            peakKeys = Math.max(peakKeys, keys);
+            withKeys = moment;
         }
         last = moment;
     }
 
     private static Optional<String> emptiedShard(RecordedMoment before, RecordedMoment now) {
         return before.shards().stream()
-                .flatMap(was -> now.shards().stream()
-                        .filter(is -> is.slots().equals(was.slots())
-                                && !is.position()
+                .flatMap(earlier -> now.shards().stream()
+                        .filter(later -> later.slots().equals(earlier.slots())
+                                && !later.position()
                                         .history()
-                                        .equals(was.position().history())
-                                && 2 * is.keys() < was.keys()
-                                && (is.keys() == 0 || was.keys() > RecordedIncident.FEW_KEYS))
-                        .map(is -> "The shard with the slots " + is.slots() + " has come back with "
-                                + RecordedIncident.count(is.keys()) + " of " + RecordedIncident.count(was.keys())
+                                        .equals(earlier.position().history())
+                                && 2 * later.keys() < earlier.keys()
+                                && (later.keys() == 0 || earlier.keys() > RecordedIncident.FEW_KEYS))
+                        .map(later -> "The shard with the slots " + later.slots() + " has come back with "
+                                + RecordedIncident.count(later.keys()) + " of " + RecordedIncident.count(earlier.keys())
                                 + " keys"))
                 .findFirst();
     }
@@ -123,7 +126,7 @@ public final class Incidents {
     synchronized void see(Flush flush) {
         flushedAt
                 .values()
-                .removeIf(time -> Duration.between(time, flush.time).abs().compareTo(BETWEEN_EQUALS) > 0);
+                .removeIf(time -> Duration.between(time, flush.time).abs().compareTo(BETWEEN_EQUAL_FLUSHES) > 0);
         if (flushedAt.putIfAbsent(flush.what(), flush.time) == null) {
             flushes.add(flush);
         } else if (flushes.stream().anyMatch(other -> other.what().equals(flush.what()))
@@ -134,8 +137,8 @@ public final class Incidents {
         }
     }
 
-    /** Whether a moment that must stay has no name yet. */
-    public synchronized boolean hasUnnamed() {
+    /** Whether the moment before a loss has no name yet. Until it has one, retention would not keep it. */
+    synchronized boolean hasUnnamed() {
         return !losses.isEmpty();
     }
 
@@ -145,7 +148,8 @@ public final class Incidents {
      * @param now {@link Instant#MAX} for all
      * @param warnings gets a text for each
      */
-    public void name(BackupFolder backup, Path folder, Instant now, Consumer<String> warnings) throws IOException {
+    void nameMomentsBefore(BackupFolder backup, Path folder, Instant now, Consumer<String> warnings)
+            throws IOException {
         List<Flush> flushed;
         List<Loss> lost;
         synchronized (this) {
@@ -174,14 +178,15 @@ public final class Incidents {
             warnings.accept(flushed.get(0).what() + NO_MOMENT);
         }
         for (Loss loss : lost) {
-            RecordedMoment full = backup.lastBefore(
-                            (moment, runs) -> !moment.time().isAfter(loss.full.time()))
+            RecordedMoment withKeys = backup.lastBefore(
+                            (moment, runs) -> !moment.time().isAfter(loss.withKeys.time()))
                     .orElse(null);
-            boolean isTold =
-                    beforeFlush != null && full != null && beforeFlush.keys() >= full.keys() - full.keys() / 10;
-            if (full != null && !isTold) {
-                add(backup, folder, "loss", full, loss.incident, warnings);
-            } else if (full == null) {
+            boolean isCoveredByFlush = beforeFlush != null
+                    && withKeys != null
+                    && beforeFlush.keys() >= withKeys.keys() - withKeys.keys() / 10;
+            if (withKeys != null && !isCoveredByFlush) {
+                add(backup, folder, "loss", withKeys, loss.incident, warnings);
+            } else if (withKeys == null) {
                 warnings.accept(loss.incident.what() + NO_MOMENT);
             }
         }
@@ -213,7 +218,7 @@ public final class Incidents {
         RecordedMoment moment = backup.lastBefore((one, runs) -> !one.time().isAfter(first.time)
                         && flushed.stream().allMatch(flush -> isBefore(one, runs, flush)))
                 .orElse(null);
-        // One shard alone has a state at any position, so not even the last writes are lost.
+        // A single shard can be restored at any position, so the moment is put right before the flush.
         return moment == null || moment.shards().size() > 1
                 ? moment
                 : new RecordedMoment(

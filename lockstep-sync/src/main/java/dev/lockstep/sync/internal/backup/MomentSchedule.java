@@ -7,20 +7,20 @@ import java.util.Arrays;
 final class MomentSchedule {
 
     private static final long SECOND = 1_000;
-    /** As early as a restore accepts the moment, which leaves the most time for a busy machine. */
+    /** It asks nearly as early as {@link MomentLimits} allows, which leaves a busy machine the most time. */
     private static final long LEAD = MomentLimits.BEFORE_A_SECOND.toMillis() - 10;
 
-    private final long[] latest = new long[5];
+    private final long[] answerMillis = new long[5];
     private int next;
 
     void answeredIn(long millis) {
-        latest[next] = millis;
-        next = (next + 1) % latest.length;
+        answerMillis[next] = millis;
+        next = (next + 1) % answerMillis.length;
     }
 
     /** Only the quickest of the latest answers counts: it shows a slow network, while a single slow one shows a busy machine. */
     long millisToWait(long now) {
-        long lead = Math.max(LEAD, Arrays.stream(latest).min().orElseThrow() + LEAD / 2);
+        long lead = Math.max(LEAD, Arrays.stream(answerMillis).min().orElseThrow() + LEAD / 2);
         return SECOND - (now + lead) % SECOND;
     }
 }

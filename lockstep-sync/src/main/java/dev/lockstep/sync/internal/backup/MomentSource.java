@@ -11,6 +11,7 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.Keyspace;
 import java.time.Clock;
 import java.time.Duration;
@@ -20,19 +21,18 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Asks all primaries of a source at once for their positions and slots. Confined to one thread. */
-public final class MomentSource implements AutoCloseable {
+final class MomentSource implements AutoCloseable {
 
-    private static final Duration PATIENCE = Duration.ofSeconds(2);
+    private static final Duration TIMEOUT = Duration.ofSeconds(2);
     private static final CommandWords INFO = CommandWords.of("INFO");
-    private static final Pattern SERVER_TIME = Pattern.compile("(?m)^server_time_usec:(\\d{1,18})");
+
     private static final CommandWords EXEC = CommandWords.of("EXEC");
     private static final int ATTEMPTS_IN_A_MOVE = 3;
     private static final List<Integer> PAUSES_MILLIS = List.of(25, 100, 400);
-    /** A server's clock is a little behind while it works. */
+    /** A server caches its clock while it works, so a pause may end this much early. */
     private static final int MARGIN_MILLIS = 5;
 
     private final ServerAccess source;
@@ -43,10 +43,10 @@ public final class MomentSource implements AutoCloseable {
     private @Nullable Instant serverTime;
     private Duration took = Duration.ZERO;
 
-    public MomentSource(ServerAccess source, Clock clock) {
+    MomentSource(ServerAccess source, Clock clock) {
         this.source = source;
         this.sharded = source.isSharded();
-        this.nodes = new SourceNodes(source, ServerAccess.PROBE, PATIENCE);
+        this.nodes = new SourceNodes(source, ServerAccess.PROBE, TIMEOUT);
         this.clock = clock;
     }
 
@@ -55,7 +55,7 @@ public final class MomentSource implements AutoCloseable {
      *
      * @throws RetryLaterException if a primary does not answer, or keys move to and fro
      */
-    public RecordedMoment nextByClock() throws RetryLaterException, InterruptedException {
+    RecordedMoment nextByClock() throws RetryLaterException, InterruptedException {
         Thread.sleep(schedule.millisToWait(clock.millis()));
         RecordedMoment moment = ask(0);
         schedule.answeredIn(took.toMillis());
@@ -66,7 +66,7 @@ public final class MomentSource implements AutoCloseable {
      * Pauses writes for so long that all primaries answer within the pause. It lets the pause run out, because {@code CLIENT UNPAUSE}
      * would also end the pause of a switchover or a cut-over.
      */
-    public RecordedMoment exact() throws RetryLaterException, InterruptedException {
+    RecordedMoment exact() throws RetryLaterException, InterruptedException {
         ask(0); // no writes are paused for a moment that cannot be had
         for (int millis : PAUSES_MILLIS) {
             RecordedMoment moment = ask(millis);
@@ -78,8 +78,8 @@ public final class MomentSource implements AutoCloseable {
                 "the primaries took " + took.toMillis() + " ms to answer, longer than their pause");
     }
 
-    /** By how much the clock of this machine was ahead of a primary's at the moment that was just taken; zero if that does not tell. */
-    public Duration clockAhead(RecordedMoment moment) {
+    /** By how much the clock of this machine was ahead of a primary's at the moment that was just taken; zero if no primary reports its time. */
+    Duration clockAhead(RecordedMoment moment) {
         return serverTime == null ? Duration.ZERO : Duration.between(serverTime, moment.time());
     }
 
@@ -87,9 +87,9 @@ public final class MomentSource implements AutoCloseable {
         List<ServerConnection> primaries = primaries();
         Instant began = clock.instant();
         for (int attempt = 0; attempt < (pauseMillis > 0 ? 1 : ATTEMPTS_IN_A_MOVE); attempt++) {
-            List<PrimaryAnswer> answers = round(primaries, pauseMillis);
+            List<PrimaryAnswer> answers = askAll(primaries, pauseMillis);
             if (pauseMillis == 0 && !PrimaryAnswer.areAtRest(answers)) { // no key moves within a pause
-                answers = PrimaryAnswer.withoutLoss(answers, round(primaries, 0));
+                answers = PrimaryAnswer.withoutLoss(answers, askAll(primaries, 0));
             }
             Instant time = clock.instant();
             took = Duration.between(began, time);
@@ -102,7 +102,7 @@ public final class MomentSource implements AutoCloseable {
         throw new RetryLaterException("slots were moving to and fro, or had no owner that answered");
     }
 
-    private List<PrimaryAnswer> round(List<ServerConnection> primaries, int pauseMillis)
+    private List<PrimaryAnswer> askAll(List<ServerConnection> primaries, int pauseMillis)
             throws RetryLaterException, InterruptedException {
         CommandWords pause = CommandWords.of("CLIENT", "PAUSE", Integer.toString(pauseMillis), "WRITE");
         List<CompletableFuture<Reply>> paused = new ArrayList<>();
@@ -111,7 +111,7 @@ public final class MomentSource implements AutoCloseable {
             if (pauseMillis > 0) {
                 paused.add(node.send(pause));
             }
-            asked.add(question(node));
+            asked.add(sendQuestion(node));
         }
         List<Reply> replies = new ArrayList<>();
         try {
@@ -132,7 +132,7 @@ public final class MomentSource implements AutoCloseable {
         return answers;
     }
 
-    private CompletableFuture<Reply> question(ServerConnection node) {
+    private CompletableFuture<Reply> sendQuestion(ServerConnection node) {
         if (!sharded) {
             return node.send(INFO);
         }
@@ -145,24 +145,20 @@ public final class MomentSource implements AutoCloseable {
 
     private PrimaryAnswer answer(List<Reply> replies) throws RetryLaterException {
         Position position = replies.get(0).primaryPosition();
-        String info = String.valueOf(replies.get(0).string());
+        InfoText info = replies.get(0).info();
         if (position == null) {
             throw new RetryLaterException("a shard was changing its primary");
         }
-        if (info.contains("\nloading:1")) {
+        if (info.number("loading", 0) == 1) {
             throw new RetryLaterException("a primary was loading its data");
         }
-        SERVER_TIME
-                .matcher(info)
-                .results()
-                .forEach(time -> serverTime = Instant.ofEpochMilli(Long.parseLong(time.group(1)) / 1_000));
+        long micros = info.number("server_time_usec", -1);
+        serverTime = micros < 0 ? serverTime : Instant.ofEpochMilli(micros / 1_000);
         Map<String, Long> calls =
                 CommandStats.calls(sharded ? String.valueOf(replies.get(2).string()) : "");
         return new PrimaryAnswer(
                 position,
-                Keyspace.of(replies.get(0).info()).stream()
-                        .mapToLong(Keyspace::keys)
-                        .sum(),
+                Keyspace.of(info).stream().mapToLong(Keyspace::keys).sum(),
                 sharded ? String.valueOf(replies.get(1).string()) : "",
                 calls.getOrDefault("restore-asking", 0L),
                 calls.getOrDefault("migrate", 0L));
@@ -183,7 +179,7 @@ public final class MomentSource implements AutoCloseable {
         return primaries;
     }
 
-    /** It connects again at the next question. */
+    /** The next moment opens the connections again. */
     @Override
     public void close() {
         nodes.close();

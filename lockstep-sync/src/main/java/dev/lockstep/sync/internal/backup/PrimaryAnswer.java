@@ -17,7 +17,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What one primary has said for a moment, all within one transaction.
+ * What one primary has answered for a moment, all within one transaction.
  *
  * @param nodes the text of {@code CLUSTER NODES}; empty unless it is a node of a Redis Cluster
  * @param keysIn how often {@code MIGRATE} has brought it a key
@@ -72,7 +72,7 @@ record PrimaryAnswer(Position position, long keys, String nodes, long keysIn, lo
                 BitSet receiver = importing.get(move.getValue());
                 if (receiver != null) {
                     receiver.set(move.getKey());
-                } else if (answers.get(i).serves(move.getValue())) {
+                } else if (answers.get(i).seesAsPrimary(move.getValue())) {
                     return null;
                 }
             }
@@ -95,8 +95,8 @@ record PrimaryAnswer(Position position, long keys, String nodes, long keysIn, lo
         return unseen.isEmpty() && !parts.isEmpty() ? new RecordedMoment(time, parts) : null;
     }
 
-    /** Whether it takes a node for a living primary. A mark may outlast the node that it names. */
-    private boolean serves(String id) {
+    /** Whether this primary sees a node as a living primary. A slot may still be marked as migrating to a node that is gone. */
+    private boolean seesAsPrimary(String id) {
         return NodeLine.parseAll(nodes).stream()
                 .anyMatch(line -> line.id().equals(id)
                         && line.isPrimary()

@@ -36,13 +36,13 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes what one replication connection brings into a run, and into a new run whenever the source cannot continue. It outlasts all
- * failures, on a thread of its own.
+ * Writes the stream of one replication connection into a run, and begins a new run whenever the source cannot continue. It has its own
+ * thread, and retries after every failure.
  */
-public final class Recorder {
+final class Recorder {
 
     private static final Duration COMMIT_EVERY = Duration.ofMillis(500);
-    private static final long LOOK_MILLIS = 50;
+    private static final long POLL_MILLIS = 50;
     private static final Duration PAUSE = Duration.ofSeconds(2);
     private static final Duration LONGEST_PAUSE = Duration.ofMinutes(10);
     private static final Duration LONGEST_PAUSE_IN_A_MOVE = Duration.ofMinutes(1);
@@ -56,7 +56,7 @@ public final class Recorder {
      * @param events receives a line for each new run
      * @param warnings receives a line for each failure
      */
-    public record Context(
+    record Context(
             Archive archive,
             Duration every,
             Clock clock,
@@ -73,19 +73,18 @@ public final class Recorder {
     private volatile boolean resuming;
     private volatile boolean stopped;
     private volatile boolean due;
-    private volatile boolean streams;
+    private volatile boolean streaming;
     private volatile boolean hasUnknownCommand;
-    private final AtomicBoolean closes = new AtomicBoolean();
-    private volatile long start = -1;
-    private volatile long end = -1;
-    /** Whether the thread may be interrupted, which would close a file that it writes. Guarded by this. */
+    private final AtomicBoolean closeRequested = new AtomicBoolean();
+    private volatile long snapshotOffset = -1;
+    private volatile long endOffset = -1;
+    /** False while the thread writes an increment, which an interrupt would close. Guarded by this. */
     private boolean interruptible = true;
 
     private Duration pauseAfterSnapshot = PAUSE;
 
     /** @param run the one to continue; null to begin with a snapshot */
-    public Recorder(
-            Context context, int shard, @Nullable Path run, BiFunction<Spool, SourceListener, PsyncSource> connect) {
+    Recorder(Context context, int shard, @Nullable Path run, BiFunction<Spool, SourceListener, PsyncSource> connect) {
         this.context = context;
         this.shard = shard;
         this.run = run;
@@ -94,19 +93,20 @@ public final class Recorder {
         thread.setDaemon(true);
     }
 
-    public Recorder start() {
+    Recorder start() {
         thread.start();
         return this;
     }
 
     /** The run that it writes; null before its first snapshot is whole. */
-    public @Nullable Path run() {
+    @Nullable
+    Path run() {
         return run;
     }
 
     /** Whether its run should be followed by a new one. Not while it connects: the source may send it a new snapshot anyway. */
-    public boolean isDue() {
-        return due && streams;
+    boolean isDue() {
+        return due && streaming;
     }
 
     /** Whether its run has a command that no other server may know. */
@@ -114,14 +114,14 @@ public final class Recorder {
         return hasUnknownCommand;
     }
 
-    /** It closes its increment within a second. */
+    /** Makes it close its increment within a second. */
     void closeIncrement() {
-        closes.set(true);
+        closeRequested.set(true);
     }
 
     /** Whether it has written to its run, and found that no new one is due. */
     boolean isSettled() {
-        return end >= 0 && !due;
+        return endOffset >= 0 && !due;
     }
 
     /** Whether its first attempt to continue a run may still replace that run's index. */
@@ -134,10 +134,13 @@ public final class Recorder {
         return !stopped && !thread.isAlive();
     }
 
-    /** Whether a later recorder has a run, and this one has all up to that run's snapshot, or has stalled. */
-    public boolean isReplacedBy(Recorder later) {
+    /** Whether a later recorder has a run, and this one has either reached that run's snapshot or has stalled. */
+    boolean isReplacedBy(Recorder later) {
         return later.run != null
-                && (end >= later.start || later.end - later.start > 1L << 30 || run == null || later.due);
+                && (endOffset >= later.snapshotOffset
+                        || later.endOffset - later.snapshotOffset > 1L << 30
+                        || run == null
+                        || later.due);
     }
 
     private void keepRecording() {
@@ -215,16 +218,16 @@ public final class Recorder {
         hasUnknownCommand = false;
         pauseAfterSnapshot = Collections.min(List.of(pauseAfterSnapshot.multipliedBy(2), LONGEST_PAUSE));
         while (true) {
-            check(source);
+            throwIfStopped(source);
             Generation generation = spool.current();
             if (generation != null && generation.snapshot() != null) {
                 return generation;
             }
-            Thread.sleep(LOOK_MILLIS);
+            Thread.sleep(POLL_MILLIS);
         }
     }
 
-    private static void check(PsyncSource source) throws RetryLaterException {
+    private static void throwIfStopped(PsyncSource source) throws RetryLaterException {
         if (source.state() instanceof SourceState.Stopped stop) {
             throw new RetryLaterException(stop.why());
         }
@@ -240,8 +243,8 @@ public final class Recorder {
                 snapshot,
                 new StreamStart(origin.history(), origin.offset(), databaseOf(snapshot)),
                 context.clock.instant());
-        start = origin.offset();
-        end = start;
+        snapshotOffset = origin.offset();
+        endOffset = snapshotOffset;
         run = folder;
         context.events.accept("A new snapshot is in " + folder);
         return writer;
@@ -253,7 +256,8 @@ public final class Recorder {
         try {
             splitter.next();
         } catch (OperatorNeededException e) {
-            // The notes come first. A server can load a type that this release does not know.
+            // The auxiliary fields precede the first key, so they have been read. A key of an unknown type must not
+            // stop a backup.
         }
         return (int) Math.max(0, splitter.facts().number("repl-stream-db", 0));
     }
@@ -272,13 +276,13 @@ public final class Recorder {
                 boolean replaced = spool.current() != generation;
                 more = !readAWhile(stream, writer, generation) || !replaced;
                 Instant now = context.clock.instant();
-                writer.commit(now, closes.getAndSet(false));
-                streams = source.state() instanceof SourceState.Streaming state && state.generation() == generation;
+                writer.commit(now, closeRequested.getAndSet(false));
+                streaming = source.state() instanceof SourceState.Streaming state && state.generation() == generation;
                 due = writer.isDue(context.every, now);
-                end = writer.end().offset();
+                endOffset = writer.end().offset();
                 pauseAfterSnapshot = now.isAfter(began.plusSeconds(60)) ? PAUSE : pauseAfterSnapshot;
-                generation.release(end);
-                check(source);
+                generation.release(endOffset);
+                throwIfStopped(source);
             }
             writer.finish(context.clock.instant());
             if (!stopped) { // else the source still writes to it
@@ -300,12 +304,12 @@ public final class Recorder {
         long since = context.clock.millis();
         boolean atEnd = false;
         while (!stopped && Math.abs(context.clock.millis() - since) < COMMIT_EVERY.toMillis()) {
-            Unit next = stream.next(TimeUnit.MILLISECONDS.toNanos(LOOK_MILLIS));
+            Unit next = stream.next(TimeUnit.MILLISECONDS.toNanos(POLL_MILLIS));
             atEnd = next == null;
             if (next != null) {
-                Unit unit = examined(next, writer);
+                Unit unit = examine(next, writer);
                 writer.follow(generation.historyAt(unit.to()));
-                writer.append(unit, i -> kept(unit, i, generation));
+                writer.append(unit, i -> storedForm(unit, i, generation));
             }
         }
         String history = generation.history(); // a new primary may have written nothing yet
@@ -316,7 +320,7 @@ public final class Recorder {
     }
 
     /** Reports its flushes, and returns it with the true names of its commands. */
-    private Unit examined(Unit next, RunWriter writer) throws InterruptedException {
+    private Unit examine(Unit next, RunWriter writer) throws InterruptedException {
         Unit unit = next;
         for (int i = 0; i < unit.count(); i++) {
             ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
@@ -350,7 +354,7 @@ public final class Recorder {
     }
 
     /** The command as a plain server can load it at any later time; null if it changes no data. */
-    private @Nullable CommandWords kept(Unit unit, int index, Generation generation) {
+    private @Nullable CommandWords storedForm(Unit unit, int index, Generation generation) {
         CommandWords words = unit.command(index);
         ReplicatedCommand command = ReplicatedCommand.of(words);
         if (command == null) {
@@ -379,14 +383,14 @@ public final class Recorder {
     }
 
     /** Gives up a snapshot that is arriving, and closes the last increment. */
-    public synchronized void stop() {
+    synchronized void stop() {
         stopped = true;
         if (interruptible) {
             thread.interrupt();
         }
     }
 
-    public void join() throws InterruptedException {
+    void join() throws InterruptedException {
         thread.join();
     }
 }

@@ -21,18 +21,19 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Keeps a {@link Recorder} for each shard, and two while a new snapshot arrives, so that runs overlap. Confined to one thread. */
-public final class Recorders {
+final class Recorders {
 
     /** Opens a replication connection to a shard. */
-    public interface Sources {
+    interface Sources {
         PsyncSource open(String shard, Spool spool, SourceListener listener);
     }
 
     /** Each snapshot costs the source a fork, and something may keep deleting the backup's files. */
     private static final Duration BETWEEN_REPAIRS = Duration.ofMinutes(10);
 
-    private static final class Lane {
-        final int number;
+    /** The recorder of one shard, and its successor while a new snapshot arrives. */
+    private static final class Recording {
+        final int shardNumber;
         Recorder current;
         boolean renewed;
         Instant nextRepair = Instant.MIN;
@@ -40,8 +41,8 @@ public final class Recorders {
         @Nullable
         Recorder next;
 
-        Lane(int number, Recorder current) {
-            this.number = number;
+        Recording(int shardNumber, Recorder current) {
+            this.shardNumber = shardNumber;
             this.current = current;
         }
 
@@ -52,9 +53,9 @@ public final class Recorders {
 
     private final Recorder.Context context;
     private final Sources sources;
-    private final Map<String, Lane> lanes = new HashMap<>();
+    private final Map<String, Recording> recordings = new HashMap<>();
 
-    public Recorders(Recorder.Context context, Sources sources) {
+    Recorders(Recorder.Context context, Sources sources) {
         this.context = context;
         this.sources = sources;
     }
@@ -66,100 +67,100 @@ public final class Recorders {
     }
 
     /** Follows the shards that may have keys now. */
-    public void turn(List<Shard> shards, BackupFolder backup) throws InterruptedException {
-        List<Shard> owners = shards.stream().filter(Recorders::mayHaveKeys).toList();
-        for (String name : List.copyOf(lanes.keySet())) {
-            if (owners.stream().noneMatch(shard -> shard.name().equals(name))) {
-                end(Objects.requireNonNull(lanes.remove(name)).recorders().toList());
+    void follow(List<Shard> shards, BackupFolder backup) throws InterruptedException {
+        List<Shard> withKeys = shards.stream().filter(Recorders::mayHaveKeys).toList();
+        for (String name : List.copyOf(recordings.keySet())) {
+            if (withKeys.stream().noneMatch(shard -> shard.name().equals(name))) {
+                end(Objects.requireNonNull(recordings.remove(name)).recorders().toList());
             }
         }
-        owners.forEach(shard -> continueRun(shard, backup));
-        for (Shard shard : owners) {
-            Lane lane = lanes.get(shard.name());
-            if (lane == null) {
-                int number = IntStream.iterate(0, i -> i + 1)
+        withKeys.forEach(shard -> continueRun(shard, backup));
+        for (Shard shard : withKeys) {
+            Recording recording = recordings.get(shard.name());
+            if (recording == null) {
+                int shardNumber = IntStream.iterate(0, i -> i + 1)
                         .filter(this::isFree)
                         .findFirst()
                         .orElseThrow();
-                lanes.put(shard.name(), new Lane(number, start(shard, number, null)));
+                recordings.put(shard.name(), new Recording(shardNumber, start(shard, shardNumber, null)));
             } else {
-                renew(shard, lane, backup);
+                renew(shard, recording, backup);
             }
         }
     }
 
     private void continueRun(Shard shard, BackupFolder backup) {
-        if (lanes.containsKey(shard.name())) {
+        if (recordings.containsKey(shard.name())) {
             return;
         }
         Set<String> histories = Shards.histories(shard);
         backup.runs().stream()
                 .filter(run -> isFree(run.shard()) && run.canContinue(histories))
                 .reduce((earlier, later) -> later)
-                .ifPresent(run ->
-                        lanes.put(shard.name(), new Lane(run.shard(), start(shard, run.shard(), run.folder()))));
+                .ifPresent(run -> recordings.put(
+                        shard.name(), new Recording(run.shard(), start(shard, run.shard(), run.folder()))));
     }
 
     /** One shard at a time renews its snapshot, since the nodes of a source may share their machines. */
-    private void renew(Shard shard, Lane lane, BackupFolder backup) throws InterruptedException {
-        Recorder next = lane.next;
-        Path run = lane.current.run();
+    private void renew(Shard shard, Recording recording, BackupFolder backup) throws InterruptedException {
+        Recorder next = recording.next;
+        Path run = recording.current.run();
         boolean isBroken = run != null && backup.isBroken(run);
         Instant now = context.clock().instant();
-        boolean needsRepair = isBroken || lane.current.hasUnknownCommand();
-        boolean isDue = lane.current.isDue() || (needsRepair && now.isAfter(lane.nextRepair));
-        if (next != null && (lane.current.isReplacedBy(next) || (isBroken && next.run() != null))) {
-            end(List.of(lane.current));
-            lane.current = next;
-            lane.next = null;
-            lane.renewed = true;
-        } else if (isDue && lanes.values().stream().allMatch(other -> other.next == null)) {
-            lane.next = start(shard, lane.number, null);
-            lane.nextRepair = needsRepair ? now.plus(BETWEEN_REPAIRS) : lane.nextRepair;
+        boolean needsRepair = isBroken || recording.current.hasUnknownCommand();
+        boolean isDue = recording.current.isDue() || (needsRepair && now.isAfter(recording.nextRepair));
+        if (next != null && (recording.current.isReplacedBy(next) || (isBroken && next.run() != null))) {
+            end(List.of(recording.current));
+            recording.current = next;
+            recording.next = null;
+            recording.renewed = true;
+        } else if (isDue && recordings.values().stream().allMatch(other -> other.next == null)) {
+            recording.next = start(shard, recording.shardNumber, null);
+            recording.nextRepair = needsRepair ? now.plus(BETWEEN_REPAIRS) : recording.nextRepair;
         }
     }
 
-    private boolean isFree(int number) {
-        return lanes.values().stream().noneMatch(lane -> lane.number == number);
+    private boolean isFree(int shardNumber) {
+        return recordings.values().stream().noneMatch(recording -> recording.shardNumber == shardNumber);
     }
 
-    private Recorder start(Shard shard, int number, @Nullable Path run) {
-        return new Recorder(context, number, run, (spool, listener) -> sources.open(shard.name(), spool, listener))
+    private Recorder start(Shard shard, int shardNumber, @Nullable Path run) {
+        return new Recorder(context, shardNumber, run, (spool, listener) -> sources.open(shard.name(), spool, listener))
                 .start();
     }
 
     /** Whether each shard has a snapshot that is not due for a new one, or has just got one. */
-    public boolean areSettled() {
-        return lanes.values().stream()
-                .allMatch(lane -> lane.renewed || (lane.next == null && lane.current.isSettled()));
+    boolean areSettled() {
+        return recordings.values().stream()
+                .allMatch(recording -> recording.renewed || (recording.next == null && recording.current.isSettled()));
     }
 
     /** Whether one of them may still replace the index of the run that it continues. */
     boolean areResuming() {
-        return lanes.values().stream().flatMap(Lane::recorders).anyMatch(Recorder::isResuming);
+        return recordings.values().stream().flatMap(Recording::recorders).anyMatch(Recorder::isResuming);
     }
 
     /** Each closes its increment within a second. */
     void closeIncrements() {
-        lanes.values().stream().flatMap(Lane::recorders).forEach(Recorder::closeIncrement);
+        recordings.values().stream().flatMap(Recording::recorders).forEach(Recorder::closeIncrement);
     }
 
     /** Whether an error has ended the thread of one of them. */
-    public boolean hasOneDied() {
-        return lanes.values().stream().flatMap(Lane::recorders).anyMatch(Recorder::hasDied);
+    boolean hasOneDied() {
+        return recordings.values().stream().flatMap(Recording::recorders).anyMatch(Recorder::hasDied);
     }
 
     /** The runs that are being written. */
-    public Set<Path> runs() {
-        return lanes.values().stream()
-                .flatMap(Lane::recorders)
+    Set<Path> runs() {
+        return recordings.values().stream()
+                .flatMap(Recording::recorders)
                 .map(Recorder::run)
                 .filter(Objects::nonNull)
                 .collect(Collectors.toSet());
     }
 
-    public void endAll() throws InterruptedException {
-        end(lanes.values().stream().flatMap(Lane::recorders).toList());
+    void endAll() throws InterruptedException {
+        end(recordings.values().stream().flatMap(Recording::recorders).toList());
     }
 
     private static void end(List<Recorder> recorders) throws InterruptedException {

@@ -12,37 +12,36 @@ import java.time.Instant;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Lists, packs, hands on and deletes the files of a backup. One thread at a time may use it. */
-public final class Tidying {
+/** Lists the files of a backup in its head, and packs, hands on and deletes them. One thread at a time may use it. */
+final class Tidying {
     private static final Duration CLOCKS_APART = Duration.ofMinutes(5);
 
     private final Recorder.Context context;
     private final MomentLog log;
     private final boolean deletes;
-    private volatile Set<Path> written = Set.of();
+    private volatile Set<Path> beingWritten = Set.of();
     private volatile boolean mayDelete;
     private volatile @Nullable Duration clockAhead;
-    private @Nullable BackupFolder last;
+    private @Nullable BackupFolder lastRead;
 
-    public Tidying(Recorder.Context context, MomentLog log, boolean deletes) {
+    Tidying(Recorder.Context context, MomentLog log, boolean deletes) {
         this.context = context;
         this.log = log;
         this.deletes = deletes;
     }
 
-    /**
-     * Any thread may call this.
+    /** Says which runs must not be deleted. Any thread may call this.
      *
      * @param runs those that are being written
-     * @param all whether it spares all, because a loss of keys may still be unnoticed
+     * @param all whether to delete nothing, because a loss of keys may still be unnoticed
      */
-    public void spare(Set<Path> runs, boolean all) {
-        written = runs;
+    void spare(Set<Path> runs, boolean all) {
+        beingWritten = runs;
         mayDelete = !all;
     }
 
-    /** A moment expires only if the source's clock says so too. Nothing does until this is known. Any thread may call this. */
-    public void clockIsAhead(Duration time) {
+    /** A moment expires only if the source's clock says so too. None expires before the first call. Any thread may call this. */
+    void clockIsAhead(Duration time) {
         clockAhead = time.isNegative() ? Duration.ZERO : time;
         if (time.abs().compareTo(CLOCKS_APART) > 0) {
             context.warnings()
@@ -54,6 +53,7 @@ public final class Tidying {
         }
     }
 
+    /** Moments before this time expire. */
     private Instant horizon() {
         Duration ahead = clockAhead;
         return deletes && ahead != null
@@ -62,44 +62,44 @@ public final class Tidying {
     }
 
     /** Hands files on before it deletes any. If that fails, it still deletes, or the disk would fill up. */
-    public void turn(ClosedFiles closed) throws IOException, InterruptedException {
-        Look look = new Look();
+    void tidy(ClosedFiles closed) throws IOException, InterruptedException {
+        Pass pass = new Pass();
         try {
-            look.list();
-            closed.turn(look.backup, look.open);
+            pass.updateHead();
+            closed.packAndHandOn(pass.backup, pass.open);
         } catch (IOException e) {
-            look.delete(false);
+            pass.delete(false);
             throw e;
         }
-        look.delete(true);
+        pass.delete(true);
     }
 
     /** As {@link ClosedFiles.Delay}. A program that hangs must not fill the disk either. */
-    public void delayed(String warning) throws IOException {
+    void delayed(String warning) throws IOException {
         context.warnings().accept(warning);
-        Look look = new Look();
-        look.list();
-        look.delete(false);
+        Pass pass = new Pass();
+        pass.updateHead();
+        pass.delete(false);
     }
 
-    /** The folder at one time, with what was known before it was read. */
-    private final class Look {
+    /** One reading of the folder. The other fields are set before it, so they never allow more than the files bear out. */
+    private final class Pass {
         private final Instant horizon = horizon();
-        private final Serial open = log.open();
-        private final Set<Path> spared = written;
-        private final boolean may = mayDelete;
+        private final Serial open = log.firstOpenFile();
+        private final Set<Path> spared = beingWritten;
+        private final boolean wasAllowedToDelete = mayDelete;
         private final BackupFolder backup = context.archive().read();
 
-        Look() {
-            last = backup;
+        Pass() {
+            lastRead = backup;
         }
 
-        void list() throws IOException {
-            Retention.list(context.archive(), backup, horizon, open);
+        void updateHead() throws IOException {
+            Retention.updateHead(context.archive(), backup, horizon, open);
         }
 
         void delete(boolean isHandedOn) throws IOException {
-            if (!may || last != backup) { // a later look has decided
+            if (!wasAllowedToDelete || lastRead != backup) { // a later pass, during a slow upload, has decided already
                 return;
             }
             for (Path run : Retention.apply(backup, horizon, spared)) {

@@ -9,12 +9,12 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Undoes the {@code rename-command} of a source, whose stream has the secret names. No other server would know them. Thread-safe.
+ * Finds the true names of commands that a source has renamed. Its stream has the secret names, which no other server would know. Thread-safe.
  */
-public final class TrueNames {
+final class TrueNames {
 
     /** Asks the source. */
-    public interface Question {
+    interface Question {
         /** The reply to {@code COMMAND INFO name}. */
         Reply ask(String name) throws RetryLaterException, InterruptedException;
     }
@@ -22,14 +22,14 @@ public final class TrueNames {
     private final Question question;
     private final Map<String, String> names = new ConcurrentHashMap<>();
 
-    public TrueNames(Question question) {
+    TrueNames(Question question) {
         this.question = question;
     }
 
     /**
      * A command that this release does not know, under the name that a plain server has for it.
      *
-     * @param unknown runs the first time that the source does not tell it
+     * @param unknown runs if the source does not report the true name
      */
     CommandWords of(CommandWords words, Runnable unknown) throws InterruptedException {
         String seen = words.name();

@@ -144,10 +144,10 @@ public final class DataFile implements SnapshotBytes, StreamBytes, AutoCloseable
         try {
             return cursorBefore(position).read(position, into);
         } catch (EOFException e) {
-            rest();
+            freeCursors();
             throw new ZipException("the packed bytes end too early");
         } catch (ZipException e) {
-            rest();
+            freeCursors();
             throw e;
         }
     }
@@ -226,7 +226,7 @@ public final class DataFile implements SnapshotBytes, StreamBytes, AutoCloseable
     }
 
     /** Frees the memory of its cursors. It can still be read. */
-    public synchronized void rest() throws IOException {
+    public synchronized void freeCursors() throws IOException {
         while (!cursors.isEmpty()) {
             cursors.remove(0).unpacked.close();
         }
@@ -235,7 +235,7 @@ public final class DataFile implements SnapshotBytes, StreamBytes, AutoCloseable
     @Override
     public void close() throws IOException {
         try (channel) {
-            rest();
+            freeCursors();
         }
     }
 

@@ -25,7 +25,7 @@ final class FileKind {
     /**
      * Whether it begins with a snapshot. If not, it is to be read as commands.
      *
-     * @param alone whether no manifest says that it is a server's
+     * @param alone whether no manifest lists it
      * @throws OperatorNeededException if it is alone, and is neither
      */
     static boolean isSnapshot(DataFile file, boolean alone) throws IOException {

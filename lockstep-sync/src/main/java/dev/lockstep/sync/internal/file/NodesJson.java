@@ -14,7 +14,7 @@ final class NodesJson {
 
     private static final int MOST_BYTES = 4 << 20;
 
-    /** Its fields always have this order. A snapshot has the ID in its name. */
+    /** A primary in that list, whose fields always have this order. The file name of its snapshot has its ID. */
     private static final Pattern NODE = Pattern.compile("\"name\":\\s*+\"(\\p{XDigit}{40})\",\\s*+"
             + "\"host\":\\s*+\"([^\"]*+)\",\\s*+\"port\":\\s*+(\\d++),\\s*+\"replicate\":\\s*+null,\\s*+"
             + "\"slots\":[^\"]*+\"slots_count\":\\s*+(\\d++)");

@@ -18,10 +18,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads the files of one server to their end or their first damage, and keeps them open. Confined to one thread. */
 public final class SoundData implements AutoCloseable {
-    /* Later readings stop where this one did. So a file that a running server appends to does not change under them. */
+    /* Later readings stop where this one did, so they ignore what a running server appends meanwhile. */
 
     /** So many hexadecimal digits end a diskless transfer. {@code redis-cli --rdb -} cannot cut them off. */
-    private static final int MARK = 40;
+    private static final int EOF_MARK_LENGTH = 40;
 
     private final ServerFiles server;
     private final List<DataFile> opened = new ArrayList<>();
@@ -51,7 +51,7 @@ public final class SoundData implements AutoCloseable {
                     file.startHash();
                 }
                 new Reading(file, part, progress).run();
-                file.rest();
+                file.freeCursors();
             } catch (NoSuchFileException e) {
                 damaged(part, 0, "it is missing, although " + server.name() + " names it");
             } catch (IOException e) {
@@ -168,8 +168,8 @@ public final class SoundData implements AutoCloseable {
             if (!snapshotIsWhole) {
                 return false;
             }
-            String next = new String(file.bytes(end, MARK + 1), StandardCharsets.ISO_8859_1);
-            if (next.matches("[0-9a-f]{" + MARK + "}")) {
+            String next = new String(file.bytes(end, EOF_MARK_LENGTH + 1), StandardCharsets.ISO_8859_1);
+            if (next.matches("[0-9a-f]{" + EOF_MARK_LENGTH + "}")) {
                 return true;
             }
             // Under another name it may be an append-only file, whose first command is damaged.

@@ -34,7 +34,7 @@ final class CommandWalk {
                 }
                 at = unit.to();
             }
-            file.file().rest();
+            file.file().freeCursors();
         } catch (IOException e) {
             throw DataFile.failure(file.file().path(), e);
         } catch (OutOfMemoryError e) {

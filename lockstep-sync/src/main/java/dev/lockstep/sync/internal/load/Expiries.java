@@ -13,12 +13,12 @@ import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ScanPage;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
@@ -29,9 +29,11 @@ final class Expiries {
 
     private static final String FIELDS_AT_ONCE = "500";
 
-    private final boolean graced;
+    /** Whether keys first get provisional times. */
+    private final boolean provisional;
+
     private final LongSupplier wallClock;
-    private final OptionalLong then;
+    private final OptionalLong asOf;
     private final ProvisionalTimes keys = ProvisionalTimes.ofKeys();
     private final ProvisionalTimes fields = ProvisionalTimes.ofFields();
 
@@ -40,20 +42,22 @@ final class Expiries {
 
     private boolean timedFields;
     private long expired;
-    private long later;
+
+    /** How much time has passed since {@link #asOf}; 0 without it. */
+    private long shiftMillis;
 
     /**
      * @param hasCommands whether any file has some
-     * @param then a time in the past, if each key is to have as long to live as it had at that time
+     * @param asOf a time in the past, if each key is to have as long to live as it had at that time
      */
-    Expiries(boolean hasCommands, OptionalLong then, LongSupplier wallClock) {
-        this.graced = hasCommands || then.isPresent();
-        this.then = then;
+    Expiries(boolean hasCommands, OptionalLong asOf, LongSupplier wallClock) {
+        this.provisional = hasCommands || asOf.isPresent();
+        this.asOf = asOf;
         this.wallClock = wallClock;
     }
 
-    boolean areGraced() {
-        return graced;
+    boolean areProvisional() {
+        return provisional;
     }
 
     ProvisionalTimes keys() {
@@ -64,21 +68,21 @@ final class Expiries {
         return fields;
     }
 
-    /** Says that the check has seen all times. */
+    /** Call this when the check has seen all times. */
     void seal() {
         keys.seal();
         fields.seal();
     }
 
-    /** An attempt to load begins. */
-    void begin(KeyHashes none) {
-        settled = none;
+    /** Call this before each attempt to load. */
+    void begin(KeyHashes emptySet) {
+        settled = emptySet;
         expired = 0;
     }
 
     /** The time that is written for a key of a snapshot. */
     long inSnapshot(long expireAt) {
-        return graced ? keys.of(expireAt) : finalTime(expireAt);
+        return provisional ? keys.of(expireAt) : finalTime(expireAt);
     }
 
     boolean hasTimedFields() {
@@ -90,7 +94,7 @@ final class Expiries {
         if (!times.covers(time) || settled.contains(database, ByteBuffer.wrap(name))) {
             return -1;
         }
-        long written = times.trueTime(time, later);
+        long written = times.trueTime(time, shiftMillis);
         if (times.covers(written)) {
             settled.add(database, ByteBuffer.wrap(name));
         }
@@ -111,30 +115,30 @@ final class Expiries {
         return expired;
     }
 
-    /** Removes the grace from all loaded keys and fields. */
-    void settle(TargetNodes primaries, Selection selection, ProgressSink pulse)
+    /** Gives all loaded keys and fields their true times. */
+    void settle(TargetNodes primaries, Selection selection, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
-        if (!graced) {
+        if (!provisional) {
             return;
         }
-        later = then.isPresent() ? Math.max(0, wallClock.getAsLong() - then.getAsLong()) : 0;
+        shiftMillis = asOf.isPresent() ? Math.max(0, wallClock.getAsLong() - asOf.getAsLong()) : 0;
         if (timedFields) {
             KeyWalk.Scope all = new KeyWalk.Scope(SlotSets.all(), selection, -1);
-            walk(new KeyWalk(primaries, all, KeyWalk.Wanted.ALL, this::settleFields), pulse);
+            walk(new KeyWalk(primaries, all, KeyWalk.Wanted.ALL, this::settleFields), progress);
         }
         walk(
                 new Sweep(primaries, SlotSets.all(), selection)
                         .times((database, key, time) -> settledTime(keys, database, key, time)),
-                pulse);
+                progress);
     }
 
-    private static void walk(KeyWalk walk, ProgressSink pulse) throws RetryLaterException, InterruptedException {
+    private static void walk(KeyWalk walk, ProgressSink progress) throws RetryLaterException, InterruptedException {
         while (walk.page()) {
-            pulse.advance(0);
+            progress.advance(0);
         }
     }
 
-    /** Looks at every hash, since commands may have renamed or copied those that got a grace. */
+    /** Looks at every hash, since commands may have renamed or copied those whose fields have provisional times. */
     private void settleFields(ServerConnection node, TargetNode primary, int database, List<byte[]> page)
             throws RetryLaterException, InterruptedException {
         List<Reply> types = ask(
@@ -142,7 +146,7 @@ final class Expiries {
                 page.stream().map(key -> CommandWords.of(ascii("TYPE"), key)).toList());
         List<Page> pages = IntStream.range(0, page.size())
                 .filter(i -> "hash".equals(types.get(i).string()))
-                .mapToObj(i -> new Page(page.get(i), "0"))
+                .mapToObj(i -> new Page(page.get(i), ScanPage.START))
                 .toList();
         while (!pages.isEmpty()) {
             pages = settlePages(node, database, pages);
@@ -164,15 +168,14 @@ final class Expiries {
         List<Page> next = new ArrayList<>();
         List<CommandWords> questions = new ArrayList<>();
         for (int i = 0; i < pages.size(); i++) {
-            List<Reply> page = scanned.get(i).elements();
-            String cursor = String.valueOf(page.get(0).string());
-            if (!cursor.equals("0")) {
-                next.add(new Page(pages.get(i).key, cursor));
+            ScanPage page = ScanPage.of(scanned.get(i), node.node());
+            if (!page.isLast()) {
+                next.add(new Page(pages.get(i).key, page.cursor()));
             }
-            List<Reply> names = page.get(1).elements();
+            List<byte[]> names = page.keys();
             List<byte[]> words = new ArrayList<>(
                     List.of(ascii("HPEXPIRETIME"), pages.get(i).key, ascii("FIELDS"), ascii("" + names.size())));
-            names.forEach(field -> words.add(Objects.requireNonNull(field.bytes())));
+            words.addAll(names);
             if (!names.isEmpty()) {
                 questions.add(CommandWords.of(words.toArray(byte[][]::new)));
             }

@@ -36,7 +36,7 @@ final class FileCommands implements AutoCloseable {
     private final @Nullable Rehearsal rehearsal;
     private final boolean mayLackKeys;
     private final Map<TargetNode, SnapshotWriter> writers = new HashMap<>();
-    private long place;
+    private long commandOffset;
 
     /**
      * @param rehearsal null to send the commands
@@ -63,13 +63,13 @@ final class FileCommands implements AutoCloseable {
      * @throws OperatorNeededException if the target cannot do what the command does
      */
     void apply(Unit unit, int index, byte @Nullable [] renamed) throws RetryLaterException, InterruptedException {
-        place = unit.from();
+        commandOffset = unit.from();
         for (Plan.Step step : planner.plan(unit, index, renamed != null).steps()) {
             if (step instanceof Plan.Step.Local local) {
                 for (Map.Entry<Integer, List<TargetCommand>> slot :
                         local.bySlot().entrySet()) {
                     for (TargetCommand command : slot.getValue()) {
-                        CommandWords words = planner.timed(command.words());
+                        CommandWords words = planner.withProvisionalTimes(command.words());
                         if (renamed != null && words.is(0, unit.command(index).name())) {
                             words = words.with(0, renamed);
                         }
@@ -114,7 +114,7 @@ final class FileCommands implements AutoCloseable {
     /** Waits until the target has answered all commands, and selects database 0 again. */
     void end() throws RetryLaterException, InterruptedException {
         for (SnapshotWriter writer : writers.values()) {
-            writer.end(place);
+            writer.end(commandOffset);
         }
     }
 
@@ -123,7 +123,7 @@ final class FileCommands implements AutoCloseable {
         writers.values().forEach(SnapshotWriter::discard);
     }
 
-    /** The parts of a command on several slots. Their values come from the target, so they have their grace already. */
+    /** The parts of a command on several slots. Their values come from the target, so their times are provisional already. */
     private final class Parts implements CrossSlots.Parts {
         @Override
         public boolean next(int slot) {
@@ -138,13 +138,13 @@ final class FileCommands implements AutoCloseable {
         @Override
         public void commit(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException {
             for (TargetCommand command : commands) {
-                writer(slot).command(place, command.database(), command.words());
+                writer(slot).command(commandOffset, command.database(), command.words());
             }
         }
 
         @Override
         public void commitLater(int slot, List<TargetCommand> commands) {
-            commands.forEach(command -> writer(slot).gather(place, command.database(), command.words()));
+            commands.forEach(command -> writer(slot).gather(commandOffset, command.database(), command.words()));
         }
     }
 }

@@ -37,21 +37,21 @@ final class FilePass {
             @Nullable KeptKeys kept,
             boolean mayLackKeys) {}
 
-    /** Ends a check that has met a value which a copy built under its own keys, and that does not load those. */
+    /** Ends a check that skips Lockstep's own keys when a command needs one: a copy builds large values there. The check is repeated with them. */
     static final class PartsNeeded extends RuntimeException {}
 
     private final Target target;
     private final Expiries expiries;
-    private final ProgressSink pulse;
+    private final ProgressSink progress;
     private final CommandNames names;
     private final FileLibraries libraries = new FileLibraries();
     private final Map<String, byte[]> renamed = new HashMap<>();
     private final Map<String, byte[]> scripts = new HashMap<>();
 
-    FilePass(Target target, Expiries expiries, ProgressSink pulse) {
+    FilePass(Target target, Expiries expiries, ProgressSink progress) {
         this.target = target;
         this.expiries = expiries;
-        this.pulse = pulse;
+        this.progress = progress;
         this.names = new CommandNames(target.primaries().records().connection());
     }
 
@@ -65,7 +65,7 @@ final class FilePass {
         for (SoundFile file : server.files()) {
             if (file.hasSnapshot()) {
                 try {
-                    new SnapshotPass(target, expiries, libraries, pulse).run(file);
+                    new SnapshotPass(target, expiries, libraries, progress).run(file);
                 } catch (IOException e) {
                     throw DataFile.failure(file.file().path(), e);
                 }
@@ -99,7 +99,7 @@ final class FilePass {
                                             ? ""
                                             : ". If the selection is the cause, load all keys into a spare server, and sync the selected ones from there"));
                 }
-                pulse.advance(unit.to() - at[0]);
+                progress.advance(unit.to() - at[0]);
                 at[0] = unit.to();
             });
             commands.end();
@@ -114,7 +114,9 @@ final class FilePass {
         CommandWords written = unit.command(index);
         CommandWords words = names.resolved(written);
         Unit named = words == written ? unit : unit.with(index, words);
-        if (!target.selection().map().staging().parts() && unit.database(index) == 0 && FilePlanner.takesPart(words)) {
+        if (!target.selection().map().staging().parts()
+                && unit.database(index) == 0
+                && FilePlanner.readsPartKey(words)) {
             throw new PartsNeeded();
         }
         if (!libraries.take(words) && !swapsStaged(words, commands) && !foreign.take(named, index)) {
@@ -137,9 +139,9 @@ final class FilePass {
         TargetCheck rehearsal = target.rehearsal();
         if (rehearsal == null) {
             commands.end();
-            new StagedKeys(target.primaries(), selection.map().staging(), pulse).swap(one, other);
+            new StagedKeys(target.primaries(), selection.map().staging(), progress).swap(one, other);
         } else {
-            rehearsal.onKeys("RENAME KEY", "MOVE 1");
+            rehearsal.needOnKeys("RENAME KEY", "MOVE 1");
         }
         return true;
     }

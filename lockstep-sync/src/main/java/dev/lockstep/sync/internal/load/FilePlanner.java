@@ -62,8 +62,8 @@ public final class FilePlanner {
         return new Planner(new TargetFit(target, format, losses), selection, wallClock, new ArrivalTimes());
     }
 
-    /** Whether a command makes a key from one that a copy has built under its own keys. */
-    public static boolean takesPart(CommandWords words) {
+    /** Whether a command makes a key from a value that a copy has built under one of its own keys. */
+    public static boolean readsPartKey(CommandWords words) {
         ReplicatedCommand command = ReplicatedCommand.of(words);
         return command != null
                 && (command == ReplicatedCommand.RENAME || command.span() == CrossSlotRule.COMPUTED)
@@ -79,7 +79,9 @@ public final class FilePlanner {
     public void check(Unit unit, int index) throws RetryLaterException, InterruptedException {
         for (Plan.Step step : plan(unit, index, false).steps()) {
             if (step instanceof Plan.Step.Local local) {
-                local.bySlot().values().forEach(commands -> commands.forEach(each -> timed(each.words())));
+                local.bySlot()
+                        .values()
+                        .forEach(commands -> commands.forEach(each -> withProvisionalTimes(each.words())));
             }
         }
     }
@@ -91,6 +93,7 @@ public final class FilePlanner {
                 .plan(UnitMapping.of(unit.only(index), selection), (database, command) -> false);
     }
 
+    /** A planner for a target that has this command, although under another name. */
     private Planner knowing(ReplicatedCommand command) {
         Set<ReplicatedCommand> unknown = new HashSet<>(shape.unknown());
         unknown.remove(command);
@@ -98,7 +101,7 @@ public final class FilePlanner {
     }
 
     /** A planned command with provisional expiry times. */
-    CommandWords timed(CommandWords words) {
+    CommandWords withProvisionalTimes(CommandWords words) {
         ReplicatedCommand command = ReplicatedCommand.of(words);
         if (command == null) {
             return words;

@@ -63,7 +63,7 @@ public final class FolderCheckRun {
             read(run);
         }
         return new FolderCheck(
-                result(Optional.of(backup.without(damagedFiles).state())),
+                result(Optional.of(backup.withDamaged(damagedFiles).state())),
                 latest.filter(this::isLoadable).map(RestorePoint::time));
     }
 

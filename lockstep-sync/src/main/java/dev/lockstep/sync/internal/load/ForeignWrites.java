@@ -45,7 +45,7 @@ final class ForeignWrites {
     private final @Nullable Rehearsal rehearsal;
     private final Map<String, byte[]> scripts;
     /** The name and the number of words of commands whose only key is their first argument. */
-    private final Set<String> simple = new HashSet<>();
+    private final Set<String> firstArgumentIsKey = new HashSet<>();
 
     /** @param scripts by their SHA-1; the files of one server share them */
     ForeignWrites(FilePass.Target target, FileCommands commands, Map<String, byte[]> scripts) {
@@ -69,18 +69,18 @@ final class ForeignWrites {
         CommandWords words = unit.command(index);
         ReplicatedCommand command = ReplicatedCommand.of(words);
         if (command == ReplicatedCommand.SCRIPT_LOAD) {
-            remember(scripts, words.bytes(2));
+            storeScript(scripts, words.bytes(2));
         } else if (command == ReplicatedCommand.EVAL || command == ReplicatedCommand.EVALSHA) {
             script(unit.database(index), command == ReplicatedCommand.EVAL ? words : withBody(scripts, words));
         } else if (command != null) {
             return false;
         } else if (selection.hasSourceDatabase(unit.database(index))) {
-            ofModule(unit, unit.database(index), words);
+            forwardOfModule(unit, unit.database(index), words);
         }
         return true;
     }
 
-    private void ofModule(Unit unit, int database, CommandWords words)
+    private void forwardOfModule(Unit unit, int database, CommandWords words)
             throws RetryLaterException, InterruptedException {
         String search = SearchCommands.called(words);
         if (search != null) {
@@ -125,7 +125,7 @@ final class ForeignWrites {
 
     private List<byte[]> keys(CommandWords words) throws RetryLaterException, InterruptedException {
         String form = words.name() + " " + words.count();
-        if (simple.contains(form)) {
+        if (firstArgumentIsKey.contains(form)) {
             return List.of(words.bytes(1));
         }
         List<byte[]> keys = primaries
@@ -140,7 +140,7 @@ final class ForeignWrites {
                     + " rename-command. If it is a module's, load that module at the target");
         }
         if (keys.size() == 1 && Arrays.equals(keys.get(0), words.bytes(1))) {
-            simple.add(form);
+            firstArgumentIsKey.add(form);
         }
         return keys;
     }
@@ -171,7 +171,7 @@ final class ForeignWrites {
 
     /** A script that failed after it had written is in the file too, so its failure does not end the load. */
     private void script(int database, CommandWords words) throws RetryLaterException, InterruptedException {
-        remember(scripts, words.bytes(1));
+        storeScript(scripts, words.bytes(1));
         int slot = slot(database, words, keysOfScript(words));
         if (slot < 0) {
             return;
@@ -198,7 +198,7 @@ final class ForeignWrites {
         }
     }
 
-    /** Another node of the target may have got the script's body. */
+    /** Turns EVALSHA into EVAL, since the script's body may have gone to another node of the target. */
     static CommandWords withBody(Map<String, byte[]> scripts, CommandWords evalsha) {
         byte[] body = scripts.get(evalsha.text(1).toLowerCase(Locale.ROOT));
         if (body == null) {
@@ -208,7 +208,7 @@ final class ForeignWrites {
         return evalsha.with(0, ascii("EVAL")).with(1, body);
     }
 
-    static void remember(Map<String, byte[]> scripts, byte[] script) {
+    static void storeScript(Map<String, byte[]> scripts, byte[] script) {
         try {
             scripts.put(
                     HexFormat.of().formatHex(MessageDigest.getInstance("SHA-1").digest(script)), script);

@@ -19,7 +19,7 @@ import java.util.stream.IntStream;
 /** Knows which keys a target had before a load that leaves them alone, and which of them need not be loaded at all. Confined to one thread. */
 final class KeptKeys {
 
-    /* Both sets are bounded by the heap. A key that they cannot vouch for is loaded under its private name, which only costs the target
+    /* Both sets are bounded by the heap. A key that does not fit into them is loaded under its private name, which only costs the target
      * some memory. */
 
     private final CopyContext context;
@@ -39,7 +39,7 @@ final class KeptKeys {
         this.named = context.newBoundedKeySet();
     }
 
-    void read(TargetNodes primaries, List<SoundData> servers, CommandNames names, ProgressSink pulse)
+    void read(TargetNodes primaries, List<SoundData> servers, CommandNames names, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         KeyWalk walk = new KeyWalk(
                 primaries,
@@ -47,13 +47,13 @@ final class KeptKeys {
                 KeyWalk.Wanted.ALL,
                 (node, primary, database, keys) -> keys.forEach(key -> present.add(database, ByteBuffer.wrap(key))));
         while (walk.page()) {
-            pulse.advance(0);
+            progress.advance(0);
         }
         for (SoundData server : servers) {
             for (SoundFile file : server.files()) {
                 CommandWalk.run(file, (unit, index) -> {
                     note(names.resolved(unit.command(index)));
-                    pulse.advance(0);
+                    progress.advance(0);
                 });
             }
         }

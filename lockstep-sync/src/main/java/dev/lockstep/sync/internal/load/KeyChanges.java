@@ -26,7 +26,7 @@ interface KeyChanges {
     /** @param database -1 for all */
     default void flushed(int database) {}
 
-    default void read(SoundData server, CommandNames names, ProgressSink pulse)
+    default void read(SoundData server, CommandNames names, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         for (SoundFile file : server.files()) {
             try {
@@ -39,9 +39,9 @@ interface KeyChanges {
                     for (int i = 0; i < unit.count(); i++) {
                         command(unit.database(i), names.resolved(unit.command(i)));
                     }
-                    pulse.advance(0);
+                    progress.advance(0);
                 }
-                file.file().rest();
+                file.file().freeCursors();
             } catch (IOException e) {
                 throw DataFile.failure(file.file().path(), e);
             }

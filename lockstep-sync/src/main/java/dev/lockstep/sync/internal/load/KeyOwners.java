@@ -25,7 +25,7 @@ final class KeyOwners {
     private static final int BYTES_PER_KEY = 128;
 
     private final CopyContext context;
-    private final Map<SoundData, Held> held = new LinkedHashMap<>();
+    private final Map<SoundData, ServerKeys> byServer = new LinkedHashMap<>();
     private final KeyHashes all;
 
     KeyOwners(CopyContext context) {
@@ -34,7 +34,7 @@ final class KeyOwners {
     }
 
     /** @throws OperatorNeededException if two servers hold the same key */
-    void read(List<SoundData> servers, CommandNames names, ProgressSink pulse)
+    void read(List<SoundData> servers, CommandNames names, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         long keys = servers.stream().mapToLong(SoundData::keys).sum();
         if (keys * BYTES_PER_KEY > Runtime.getRuntime().maxMemory()) {
@@ -44,23 +44,23 @@ final class KeyOwners {
                             + " MB. Give Java that much with -Xmx");
         }
         for (SoundData server : servers) {
-            Held its = new Held();
-            its.read(server, names, pulse);
+            ServerKeys own = new ServerKeys();
+            own.read(server, names, progress);
             boolean repeats = false;
-            for (KeyHashes database : its.byDatabase.values()) {
+            for (KeyHashes database : own.byDatabase.values()) {
                 repeats |= !all.addAll(database);
             }
             if (repeats) {
-                KeyChanges search = key -> refuseIfRepeated(server, its, key);
-                search.read(server, names, pulse);
+                KeyChanges search = key -> refuseIfRepeated(server, own, key);
+                search.read(server, names, progress);
             }
-            held.put(server, its);
+            byServer.put(server, own);
         }
     }
 
-    private void refuseIfRepeated(SoundData server, Held its, DatabaseKey key) {
-        held.forEach((other, theirs) -> {
-            if (its.has(key) && theirs.has(key)) {
+    private void refuseIfRepeated(SoundData server, ServerKeys own, DatabaseKey key) {
+        byServer.forEach((other, theirs) -> {
+            if (own.has(key) && theirs.has(key)) {
                 throw new OperatorNeededException("The " + key + " is in "
                         + other.server().name() + " and in "
                         + server.server().name() + "; expected each key in one server's files. Name only one node of"
@@ -71,12 +71,12 @@ final class KeyOwners {
 
     /** The keys that another server than this one holds. */
     Predicate<DatabaseKey> othersThan(SoundData server) {
-        Held its = Objects.requireNonNull(held.get(server));
-        return key -> !its.has(key) && all.contains(key.database(), key.name());
+        ServerKeys own = Objects.requireNonNull(byServer.get(server));
+        return key -> !own.has(key) && all.contains(key.database(), key.name());
     }
 
     /** The selected keys of one server. */
-    private final class Held implements KeyChanges {
+    private final class ServerKeys implements KeyChanges {
         private final Map<Integer, KeyHashes> byDatabase = new HashMap<>();
 
         @Override

@@ -18,7 +18,6 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Decides which function libraries a target gets, tries that, and then changes them in one step. Confined to one thread. */
@@ -28,7 +27,7 @@ final class LibraryLoad {
      * built is a trial of those before it, also of their functions' names. */
 
     private static final byte[] NO_LIBRARY = ascii("lockstep only tries these libraries");
-    private static final String OF_NO_LIBRARY = "Missing library metadata";
+    private static final String NO_LIBRARY_ERROR = "Missing library metadata";
 
     private final CopyContext context;
     private final Existing existing;
@@ -60,8 +59,8 @@ final class LibraryLoad {
             }
             return;
         }
-        Map<String, byte[]> there = librariesOf(primaries);
-        if (!context.selection().isAll() && (there == null || !there.isEmpty())) {
+        Map<String, byte[]> atTarget = librariesOf(primaries);
+        if (!context.selection().isAll() && (atTarget == null || !atTarget.isEmpty())) {
             // Applications may be using such a target, and must not get the code of an earlier time.
             if (!wanted.isEmpty()) {
                 warn(
@@ -69,18 +68,18 @@ final class LibraryLoad {
             }
             return;
         }
-        Map<String, byte[]> others = new LinkedHashMap<>(there == null ? Map.of() : there);
+        Map<String, byte[]> others = new LinkedHashMap<>(atTarget == null ? Map.of() : atTarget);
         if (existing == Existing.KEEP) {
             checkMissing(primaries, others);
             return;
         }
-        boolean isExact = existing != Existing.FAIL;
-        String refusal = wanted.isEmpty() && (!isExact || others.isEmpty())
+        boolean replacesAll = existing != Existing.FAIL;
+        String refusal = wanted.isEmpty() && (!replacesAll || others.isEmpty())
                 ? null
-                : trial(primaries, isExact ? Map.of() : others, wanted);
+                : trial(primaries, replacesAll ? Map.of() : others, wanted);
         if (refusal != null
                 && !wanted.keySet().equals(servers.get(0).keySet())
-                && trial(primaries, isExact ? Map.of() : others, servers.get(0)) == null) {
+                && trial(primaries, replacesAll ? Map.of() : others, servers.get(0)) == null) {
             warn("The shards had function libraries that do not go together (" + refusal
                     + "). The target gets those of the first shard");
             wanted = servers.get(0);
@@ -93,26 +92,26 @@ final class LibraryLoad {
         } else if (refusal != null) {
             throw new OperatorNeededException(
                     "The target refuses the function libraries " + wanted.keySet() + ": " + refusal
-                            + (refusal.contains("already exists") && !isExact
+                            + (refusal.contains("already exists") && !replacesAll
                                     ? ". Delete the target's library that has this function, or use --existing replace, which removes it"
                                     : ". Expected a target that runs their code, and a user with +function|restore"));
-        } else if (isExact && !others.isEmpty()) {
+        } else if (replacesAll && !others.isEmpty()) {
             warn("The target loses its function libraries " + others.keySet() + ", which the files do not have");
             policy = "FLUSH";
         } else if (!wanted.isEmpty()) {
-            policy = isExact ? "FLUSH" : "REPLACE";
-        } else if (isExact && there == null) {
+            policy = replacesAll ? "FLUSH" : "REPLACE";
+        } else if (replacesAll && atTarget == null) {
             warn("The files have no function library. Any of the target stay, since its user may not list them");
         }
     }
 
-    private void checkMissing(TargetNodes primaries, Map<String, byte[]> there)
+    private void checkMissing(TargetNodes primaries, Map<String, byte[]> atTarget)
             throws RetryLaterException, InterruptedException {
         Map<String, byte[]> missing = new LinkedHashMap<>();
         for (Map.Entry<String, byte[]> library : wanted.entrySet()) {
-            if (!there.containsKey(library.getKey())) {
+            if (!atTarget.containsKey(library.getKey())) {
                 missing.put(library.getKey(), library.getValue());
-                String refusal = trial(primaries, there, missing);
+                String refusal = trial(primaries, atTarget, missing);
                 if (refusal != null) {
                     missing.remove(library.getKey());
                     warn("The function library " + library.getKey() + " is left out: " + refusal);
@@ -123,7 +122,7 @@ final class LibraryLoad {
         policy = missing.isEmpty() ? null : "APPEND";
     }
 
-    /** Those of all primaries; null if the user may not know. */
+    /** The libraries of all primaries; null if the user may not list them. */
     private static @Nullable Map<String, byte[]> librariesOf(TargetNodes primaries)
             throws RetryLaterException, InterruptedException {
         Map<String, byte[]> codes = new LinkedHashMap<>();
@@ -133,12 +132,9 @@ final class LibraryLoad {
                 return null;
             }
             for (Reply library : libraries.elements()) {
-                List<Reply> facts = library.elements();
-                for (int i = 0; i + 1 < facts.size(); i += 2) {
-                    if ("library_code".equals(facts.get(i).string())) {
-                        byte[] code = Objects.requireNonNull(facts.get(i + 1).bytes());
-                        codes.put(FileLibraries.name(code), code);
-                    }
+                byte[] code = library.field("library_code").bytes();
+                if (code != null) {
+                    codes.put(FileLibraries.name(code), code);
                 }
             }
         }
@@ -154,7 +150,7 @@ final class LibraryLoad {
         codes.add(NO_LIBRARY);
         for (ServerConnection node : primaries.connections()) {
             if (node.askOrError(restore(codes, "APPEND")) instanceof Reply.Failure failure
-                    && !failure.text().contains(OF_NO_LIBRARY)) {
+                    && !failure.text().contains(NO_LIBRARY_ERROR)) {
                 if (!failure.isPassing()) {
                     return node + " answered: " + TargetRights.withoutArguments(failure);
                 }
@@ -176,9 +172,9 @@ final class LibraryLoad {
             // An application may have loaded one since the check, and so may an earlier attempt.
             for (byte[] code : wanted.values()) {
                 CommandWords restore = restore(List.of(code), policy);
-                Reply told = node.askOrError(restore);
-                if (!(told instanceof Reply.Failure failure && failure.text().contains("already exists"))) {
-                    node.accepted(told, restore);
+                Reply reply = node.askOrError(restore);
+                if (!(reply instanceof Reply.Failure failure && failure.text().contains("already exists"))) {
+                    node.accepted(reply, restore);
                 }
             }
         }

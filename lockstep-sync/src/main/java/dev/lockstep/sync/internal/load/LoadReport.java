@@ -9,7 +9,7 @@ import java.util.concurrent.TimeUnit;
 /** Tells a {@link LoadListener} of the progress and the warnings of a load. Confined to one thread. */
 final class LoadReport {
 
-    private static final long EVERY = TimeUnit.MILLISECONDS.toNanos(200);
+    private static final long REPORT_EVERY_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
     /** The texts of failed scripts could be endless. */
     private static final int MOST_WARNINGS = 100;
 
@@ -19,7 +19,7 @@ final class LoadReport {
     private LoadListener.Phase phase = LoadListener.Phase.READ;
     private long done;
     private long total;
-    private long toldAt;
+    private long reportedAt;
 
     LoadReport(LoadListener listener) {
         this.listener = listener;
@@ -29,24 +29,24 @@ final class LoadReport {
         phase = next;
         total = bytes;
         done = 0;
-        tell();
+        reportProgress();
     }
 
     /** Returns whether it has told the listener, which is a good time for other checks too. */
     boolean advance(long bytes) throws InterruptedException {
         done += bytes;
-        if (System.nanoTime() - toldAt < EVERY) {
+        if (System.nanoTime() - reportedAt < REPORT_EVERY_NANOS) {
             return false;
         }
         if (Thread.interrupted()) {
             throw new InterruptedException();
         }
-        tell();
+        reportProgress();
         return true;
     }
 
-    private void tell() {
-        toldAt = System.nanoTime();
+    private void reportProgress() {
+        reportedAt = System.nanoTime();
         listener.progress(phase, done, total);
     }
 

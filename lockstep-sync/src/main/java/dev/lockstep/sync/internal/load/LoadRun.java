@@ -28,11 +28,11 @@ public final class LoadRun {
      * and loads the files again. */
 
     private static final int ATTEMPTS = 3;
-    private static final long LOOK_MILLIS = 200;
-    private static final int CALM_LOOKS = 10;
+    private static final long POLL_MILLIS = 200;
+    private static final int POLLS_AT_REST = 10;
     private static final Duration LONGEST_MOVE = Duration.ofMinutes(10);
 
-    /** The check does without so much of the heap, so that what only just fits fails before the target changes. */
+    /** The check keeps so much of the heap occupied, so that a load that would only just fit fails before the target changes. */
     private static final int RESERVE_BYTES = 4 << 20;
 
     private static final String PARTIAL = "The target holds a part of the data, perhaps with expiry times that are too"
@@ -42,13 +42,13 @@ public final class LoadRun {
                     + " Load it again with --existing keep";
 
     private final CopyOptions options;
-    private final LoadOptions choices;
+    private final LoadOptions loadOptions;
     private final LoadReport report;
-    private boolean changed;
+    private boolean targetChanged;
 
-    public LoadRun(CopyOptions options, LoadOptions choices, LoadListener listener) {
+    public LoadRun(CopyOptions options, LoadOptions loadOptions, LoadListener listener) {
         this.options = options;
-        this.choices = choices;
+        this.loadOptions = loadOptions;
         this.report = new LoadReport(listener);
     }
 
@@ -58,7 +58,7 @@ public final class LoadRun {
                 ServerAccess access = ServerAccess.open(target, threads, "lockstep-target");
                 LoadFiles files = new LoadFiles(source.find(report::warn), report)) {
             files.read();
-            if (!choices.salvages() && !files.damage().isEmpty()) {
+            if (!loadOptions.salvages() && !files.damage().isEmpty()) {
                 throw new OperatorNeededException(String.join(".\n", files.damage()) + ".\nThe target is unchanged. "
                         + source.advice(files.damaged()));
             }
@@ -72,7 +72,7 @@ public final class LoadRun {
         CopyContext context =
                 new CopyContext(target, "files", options, report::warn, System::nanoTime, System::currentTimeMillis);
         try (LeaseKeeper keeper = LeaseKeeper.start(context)) {
-            TargetLoad load = new TargetLoad(context, files, choices);
+            TargetLoad load = new TargetLoad(context, files, loadOptions);
             UnfinishedLoad unfinished;
             long keys;
             try (TargetNodes primaries = context.connect()) {
@@ -88,24 +88,24 @@ public final class LoadRun {
                 done = true;
                 return result;
             } finally {
-                if (changed && !done) {
+                if (targetChanged && !done) {
                     tidy(load, context);
                 }
             }
         } catch (RetryLaterException | OperatorNeededException | TargetRefusedException e) {
             throw new SyncException(
                     String.valueOf(e.getMessage()).replaceFirst("\\.$", "") + ".\n"
-                            + (changed ? partial() : "The target is unchanged"),
+                            + (targetChanged ? partialAdvice() : "The target is unchanged"),
                     e);
         } catch (InterruptedException e) {
-            if (changed) {
-                report.warn(partial());
+            if (targetChanged) {
+                report.warn(partialAdvice());
             }
             throw e;
         }
     }
 
-    private String partial() {
+    private String partialAdvice() {
         return options.existing == Existing.KEEP ? PARTLY_ADDED : PARTIAL;
     }
 
@@ -139,14 +139,14 @@ public final class LoadRun {
         report.begin(LoadListener.Phase.CHECK, load.files().bytes());
         byte[] reserve = new byte[RESERVE_BYTES];
         try {
-            load.check(primaries, pulse(primaries, keeper));
+            load.check(primaries, progress(primaries, keeper));
         } finally {
             Reference.reachabilityFence(reserve);
         }
         if (options.existing == Existing.WIPE) {
             new ExistingKeys(primaries, context).warnOfWipe();
         }
-        return TargetLoad.keys(primaries) - (unfinished.wasThere() ? 3 : 2);
+        return TargetLoad.keys(primaries) - (unfinished.wasThere() ? 3 : 2); // the lease has two keys
     }
 
     private LoadResult load(TargetLoad load, UnfinishedLoad unfinished, CopyContext context, LeaseKeeper keeper)
@@ -154,7 +154,7 @@ public final class LoadRun {
         for (int attempt = 1; ; attempt++) {
             try (TargetNodes primaries = attempt == 1 ? connect(context) : connectAtRest(context)) {
                 report.begin(LoadListener.Phase.LOAD, load.files().bytes());
-                changed = true;
+                targetChanged = true;
                 new TargetStore(primaries).forgetCopy(); // a stopped copy must not resume on other data
                 if (options.existing == Existing.WIPE) {
                     new ExistingKeys(primaries, context).wipe();
@@ -164,7 +164,7 @@ public final class LoadRun {
                 if (options.existing != Existing.KEEP) {
                     unfinished.begin(primaries);
                 }
-                long expired = load.load(primaries, pulse(primaries, keeper));
+                long expired = load.load(primaries, progress(primaries, keeper));
                 awaitReplicas(primaries, context);
                 keeper.throwFailure();
                 if (options.existing != Existing.KEEP) {
@@ -193,7 +193,7 @@ public final class LoadRun {
                 if (context.now() - since > context.timeout().toNanos()) {
                     throw e;
                 }
-                Thread.sleep(LOOK_MILLIS);
+                Thread.sleep(POLL_MILLIS);
             }
         }
     }
@@ -201,10 +201,10 @@ public final class LoadRun {
     /** Also waits for the end of a resharding, which is at rest for a moment after each slot. */
     private TargetNodes connectAtRest(CopyContext context) throws RetryLaterException, InterruptedException {
         long since = context.now();
-        for (int calm = 0; calm < CALM_LOOKS && context.shape().sharded(); Thread.sleep(LOOK_MILLIS)) {
+        for (int pollsAtRest = 0; pollsAtRest < POLLS_AT_REST && context.shape().sharded(); Thread.sleep(POLL_MILLIS)) {
             try {
                 writable(context, true).close();
-                calm++;
+                pollsAtRest++;
             } catch (RetryLaterException e) {
                 if (!e.areSlotsMoving()) {
                     break;
@@ -212,7 +212,7 @@ public final class LoadRun {
                 if (context.now() - since > LONGEST_MOVE.toNanos()) {
                     throw e;
                 }
-                calm = 0;
+                pollsAtRest = 0;
                 report.warn("Slots of the target are moving. The load waits up to " + LONGEST_MOVE.toMinutes()
                         + " minutes for that to end");
             }
@@ -220,7 +220,7 @@ public final class LoadRun {
         return connect(context);
     }
 
-    /** Tries a write that changes nothing. */
+    /** Connects, and proves by a write that changes nothing that the primaries take writes. */
     private static TargetNodes writable(CopyContext context, boolean atRest)
             throws RetryLaterException, InterruptedException {
         TargetNodes primaries = context.connect();
@@ -236,7 +236,8 @@ public final class LoadRun {
         }
     }
 
-    private ProgressSink pulse(TargetNodes primaries, LeaseKeeper keeper) {
+    /** Reports progress, and ends the load if the lease or a primary is lost. */
+    private ProgressSink progress(TargetNodes primaries, LeaseKeeper keeper) {
         return bytes -> {
             if (report.advance(bytes)) {
                 keeper.throwFailure();

@@ -7,7 +7,7 @@ import java.util.Arrays;
 import java.util.stream.IntStream;
 import java.util.zip.CRC32C;
 
-/** Reckons how much memory a load takes at its peak in one server. It needs no server. Confined to one thread. */
+/** Estimates how much memory a load takes at its peak in one server. It needs no server. Confined to one thread. */
 final class MemoryNeed {
 
     /* The sizes of the keys are kept in a table of a fixed length. Keys that share a place add up, and a command that may shrink one of
@@ -38,8 +38,8 @@ final class MemoryNeed {
     private long sum;
     private long peak;
 
-    /** What has probably been added besides. */
-    private long more;
+    /** The bytes that were probably added besides {@link #sum}. */
+    private long likelyExtra;
 
     private long likelyPeak;
 
@@ -63,7 +63,7 @@ final class MemoryNeed {
 
     /** It may well take so many. */
     long likely() {
-        return Math.max(likelyPeak, sum + sum / 4 + more);
+        return Math.max(likelyPeak, sum + sum / 4 + likelyExtra);
     }
 
     /** A server compares its memory with its limit before a write, so only a size that outlasts a command counts. */
@@ -86,7 +86,7 @@ final class MemoryNeed {
                 ofKey(key, isSure ? size.bytes() : 0)
                         + expiry
                         + (size.elements() > mostPacked ? unpacked * size.elements() : 0));
-        more += USUAL + (isSure ? 0 : size.bytes()) + (size.elements() > 128 ? USUAL * size.elements() : 0);
+        likelyExtra += USUAL + (isSure ? 0 : size.bytes()) + (size.elements() > 128 ? USUAL * size.elements() : 0);
     }
 
     private long ofKey(byte[] key, long value) {
@@ -111,13 +111,13 @@ final class MemoryNeed {
             case RESTORE -> set(key, words.view(3).remaining() / 4);
             case HSET, HMSET, SADD -> {
                 // The key has these elements now. It may have had them before.
-                more += sizes[place(key)] == 0 ? 0 : words.bytes() - key.length + USUAL;
+                likelyExtra += sizes[place(key)] == 0 ? 0 : words.bytes() - key.length + USUAL;
                 set(key, text(words, 2, words.count()));
             }
             case APPEND -> grow(key, text(words, 2, 3));
             case RPUSH, LPUSH -> {
                 grow(key, compressesLists ? 0 : text(words, 2, words.count()));
-                more += compressesLists ? text(words, 2, words.count()) : 0;
+                likelyExtra += compressesLists ? text(words, 2, words.count()) : 0;
             }
             case XADD -> {
                 if (words.is(2, "MAXLEN") || words.is(2, "MINID") || words.is(2, "NOMKSTREAM")) {
@@ -126,10 +126,10 @@ final class MemoryNeed {
                     grow(key, text(words, words.count() - 1, words.count()));
                 }
             }
-            case ZADD, GEOADD -> more += words.bytes() - key.length + USUAL;
+            case ZADD, GEOADD -> likelyExtra += words.bytes() - key.length + USUAL;
             case PEXPIREAT, HPEXPIREAT, HPERSIST, SETRANGE, SETBIT, XCLAIM, XACK, XGROUP_CREATE, XGROUP_SETID -> {}
             case HDEL, SREM, ZREM -> {
-                more = Math.max(0, more - (words.bytes() - key.length + USUAL));
+                likelyExtra = Math.max(0, likelyExtra - (words.bytes() - key.length + USUAL));
                 clear(key);
             }
             default -> Arrays.stream(keys).forEach(place -> clear(words.bytes(place)));
@@ -142,7 +142,7 @@ final class MemoryNeed {
             Arrays.fill(sizes, 0);
         }
         sum = 0;
-        more = 0;
+        likelyExtra = 0;
     }
 
     private static long text(CommandWords words, int from, int to) {

@@ -31,7 +31,7 @@ final class OfflineCheck {
 
     private static final TargetShape ANY = new TargetShape(false, Integer.MAX_VALUE);
 
-    /** It has the times of hash fields, and takes the commands of all later forms. */
+    /** This format has expiry times of hash fields, and the newest forms of commands. */
     private static final RdbFormat FOR_COMMANDS = RdbFormat.REDIS_8_8;
 
     private static final int MOST_WARNINGS = 20;
@@ -51,7 +51,7 @@ final class OfflineCheck {
 
     /** Why a load into any target would refuse these files, which have been read; null if it would not. */
     @Nullable
-    String refusal(SoundData server, ProgressSink pulse) throws InterruptedException {
+    String refusal(SoundData server, ProgressSink progress) throws InterruptedException {
         try {
             for (SoundFile file : server.files()) {
                 if (file.hasSnapshot()) {
@@ -59,7 +59,7 @@ final class OfflineCheck {
                 }
                 CommandWalk.run(file, (unit, index) -> {
                     command(unit, index);
-                    pulse.advance(0);
+                    progress.advance(0);
                 });
             }
         } catch (OperatorNeededException | RetryLaterException e) {
@@ -94,13 +94,13 @@ final class OfflineCheck {
                                             words.bytes(0), 0, words.view(0).remaining())
                                     + "'. Only a target that knows it can take them: one with the same rename-command, or with its module");
         } else if (command == ReplicatedCommand.SCRIPT_LOAD) {
-            ForeignWrites.remember(scripts, words.bytes(2));
+            ForeignWrites.storeScript(scripts, words.bytes(2));
         } else if (command == ReplicatedCommand.EVAL || command == ReplicatedCommand.EVALSHA) {
-            ForeignWrites.remember(
+            ForeignWrites.storeScript(
                     scripts,
                     (command == ReplicatedCommand.EVAL ? words : ForeignWrites.withBody(scripts, words)).bytes(1));
             warn("The files have scripts, which a load runs again at the target");
-        } else if (!libraries.take(words) && !FilePlanner.takesPart(words)) {
+        } else if (!libraries.take(words) && !FilePlanner.readsPartKey(words)) {
             boolean hasPayload = command == ReplicatedCommand.RESTORE || command == ReplicatedCommand.RESTORE_ASKING;
             planners.computeIfAbsent(hasPayload ? RdbFormat.ofPayload(words.bytes(3)) : FOR_COMMANDS, this::planner)
                     .check(unit, index);

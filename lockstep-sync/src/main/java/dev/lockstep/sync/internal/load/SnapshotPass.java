@@ -21,15 +21,15 @@ final class SnapshotPass implements SnapshotCopy.Watch {
     private final CopyContext context;
     private final Expiries expiries;
     private final FileLibraries libraries;
-    private final ProgressSink pulse;
+    private final ProgressSink progress;
     private long at;
 
-    SnapshotPass(FilePass.Target target, Expiries expiries, FileLibraries libraries, ProgressSink pulse) {
+    SnapshotPass(FilePass.Target target, Expiries expiries, FileLibraries libraries, ProgressSink progress) {
         this.libraries = libraries;
         this.target = target;
         this.context = target.context();
         this.expiries = expiries;
-        this.pulse = pulse;
+        this.progress = progress;
     }
 
     void run(SoundFile file) throws IOException, RetryLaterException, InterruptedException {
@@ -56,7 +56,7 @@ final class SnapshotPass implements SnapshotCopy.Watch {
                 target.selection(),
                 context.losses(),
                 context.leftOut());
-        copy.times(expiries::inSnapshot, expiries.areGraced() ? expiries.fields() : null);
+        copy.times(expiries::inSnapshot, expiries.areProvisional() ? expiries.fields() : null);
         TargetCheck rehearsal = target.rehearsal();
         if (rehearsal != null) {
             copy.rehearse(rehearsal);
@@ -95,7 +95,7 @@ final class SnapshotPass implements SnapshotCopy.Watch {
 
     @Override
     public void marked(long place) throws RetryLaterException, InterruptedException {
-        pulse.advance(place - at);
+        progress.advance(place - at);
         at = place;
     }
 }

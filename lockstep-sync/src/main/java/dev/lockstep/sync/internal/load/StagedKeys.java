@@ -28,12 +28,12 @@ final class StagedKeys {
 
     private final TargetNodes primaries;
     private final Staging staging;
-    private final ProgressSink pulse;
+    private final ProgressSink progress;
 
-    StagedKeys(TargetNodes primaries, Staging staging, ProgressSink pulse) {
+    StagedKeys(TargetNodes primaries, Staging staging, ProgressSink progress) {
         this.primaries = primaries;
         this.staging = staging;
-        this.pulse = pulse;
+        this.progress = progress;
     }
 
     /** Removes all, also those of an earlier load. */
@@ -113,7 +113,7 @@ final class StagedKeys {
             unlinked[0] += commands.isEmpty() ? 0 : send(primary, commands);
         });
         while (walk.page()) {
-            pulse.advance(0);
+            progress.advance(0);
         }
         return unlinked[0];
     }

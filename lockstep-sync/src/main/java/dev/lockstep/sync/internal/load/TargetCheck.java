@@ -24,7 +24,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 
-/** Holds all that a load would send against the target's commands, permissions, limits and memory. Confined to one thread. */
+/** Compares all that a load would send with the target's commands, permissions, limits and memory. Confined to one thread. */
 final class TargetCheck implements Rehearsal {
 
     private final TargetNodes primaries;
@@ -32,13 +32,13 @@ final class TargetCheck implements Rehearsal {
 
     private final TargetRights rights;
     private final TargetSizes sizes;
-    private final TargetMemory room;
+    private final TargetMemory memory;
 
-    /** Stands for any key. The user may write it, since it holds the lease. */
+    /** Stands for any key in trial commands. The user has access to it, as to the key of the lease. */
     private final String key;
 
     private boolean hasTimes;
-    private boolean walks;
+    private boolean walksKeys;
     private boolean bringsKeys;
 
     TargetCheck(TargetNodes primaries, CopyContext context, boolean allowsEviction)
@@ -48,7 +48,7 @@ final class TargetCheck implements Rehearsal {
 
         this.rights = new TargetRights(primaries, context);
         this.sizes = new TargetSizes(context);
-        this.room = new TargetMemory(primaries, context, allowsEviction);
+        this.memory = new TargetMemory(primaries, context, allowsEviction);
         this.key = context.own().trial();
     }
 
@@ -56,7 +56,7 @@ final class TargetCheck implements Rehearsal {
     public void value(int slot, byte[] name, Conversion value, long expireAt)
             throws IOException, RetryLaterException, InterruptedException {
         hasTimes |= expireAt >= 0;
-        room.value(slot, name, value, expireAt);
+        memory.value(slot, name, value, expireAt);
     }
 
     @Override
@@ -84,7 +84,7 @@ final class TargetCheck implements Rehearsal {
     public void command(int slot, int database, CommandWords words) throws RetryLaterException, InterruptedException {
         keyCommand(slot, database, words, 0);
         sizes.result(primaries.of(slot), database, words);
-        room.command(slot, words);
+        memory.command(slot, words);
         if (words.is(0, "SWAPDB")) {
             rights.need("MOVE", key, "0");
         }
@@ -92,11 +92,11 @@ final class TargetCheck implements Rehearsal {
 
     @Override
     public void crossing(Effect.Across effect) throws RetryLaterException, InterruptedException {
-        room.crossing(effect);
+        memory.crossing(effect);
         sizes.forget();
         Effect.Keyed keyed = effect.keyed();
         if (keyed == null) {
-            sweeps();
+            needSweep();
         } else if (effect instanceof Effect.Transfer transfer) {
             if (transfer.element() == null) {
                 keyCommand(transfer.fromSlot(), 0, transfer.peek(), 0);
@@ -109,13 +109,13 @@ final class TargetCheck implements Rehearsal {
             if (effect instanceof Effect.Computation computation) {
                 keyCommand(computation.slot(), 0, keyed.words(), 0);
             } else {
-                readsTimes();
+                needTimes();
             }
         }
     }
 
     /** Notes commands that every primary may be sent, each with a key and these further words. */
-    void onKeys(String... lines) throws RetryLaterException, InterruptedException {
+    void needOnKeys(String... lines) throws RetryLaterException, InterruptedException {
         for (String line : lines) {
             List<String> words =
                     new ArrayList<>(List.of(line.replace("KEY", key).split(" ", -1)));
@@ -125,26 +125,26 @@ final class TargetCheck implements Rehearsal {
     }
 
     void sourceUsed(long bytes) {
-        room.sourceUsed(bytes);
+        memory.sourceUsed(bytes);
     }
 
-    private void readsTimes() throws RetryLaterException, InterruptedException {
+    private void needTimes() throws RetryLaterException, InterruptedException {
         ServerConnection node = primaries.records().connection();
-        onKeys(node.expiries().about(new byte[0]).name());
+        needOnKeys(node.expiries().about(new byte[0]).name());
         if (node.expiries() == ExpiryTimes.LEFT) {
             rights.need("TIME");
         }
     }
 
-    private void sweeps() throws RetryLaterException, InterruptedException {
-        scans();
-        onKeys("UNLINK");
+    private void needSweep() throws RetryLaterException, InterruptedException {
+        needScan();
+        needOnKeys("UNLINK");
     }
 
-    private void scans() throws RetryLaterException, InterruptedException {
+    private void needScan() throws RetryLaterException, InterruptedException {
         rights.need("SCAN", "0");
         if (primaries.isSharded()) {
-            walks = true;
+            walksKeys = true;
         } else {
             rights.need("MULTI");
         }
@@ -156,45 +156,45 @@ final class TargetCheck implements Rehearsal {
      * @throws OperatorNeededException if the load would fail
      */
     void end(Expiries expiries, boolean stages) throws RetryLaterException, InterruptedException {
-        onKeys("SET 1", "DEL", "HGETALL");
+        needOnKeys("SET 1", "DEL", "HGETALL");
         boolean flushes = context.options().existing == Existing.WIPE;
         if (flushes) {
             rights.need("MULTI");
             rights.need("WAIT", "0", "1");
         }
         if (stages) {
-            sweeps();
+            needSweep();
         } else if (context.options().existing == Existing.REPLACE || (flushes && !rights.permit("FLUSHALL", "ASYNC"))) {
-            scans();
+            needScan();
             rights.end();
             if (!rights.permit("UNLINK", key)
                     && new Sweep(primaries, SlotSets.all(), flushes ? Selection.ALL : context.selection())
                             .findsSome()) {
-                sweeps();
+                needSweep();
             }
         }
-        if (expiries.areGraced()) {
-            walks = true;
+        if (expiries.areProvisional()) {
+            walksKeys = true;
             rights.need("MULTI");
-            onKeys("PTTL");
+            needOnKeys("PTTL");
         }
-        if (expiries.areGraced() && hasTimes) {
-            scans();
-            readsTimes();
-            onKeys("PEXPIREAT 1");
+        if (expiries.areProvisional() && hasTimes) {
+            needScan();
+            needTimes();
+            needOnKeys("PEXPIREAT 1");
         }
         if (expiries.hasTimedFields()) {
-            scans();
-            onKeys("TYPE", "HSCAN 0", "HPEXPIRETIME FIELDS 1 f", "HPEXPIREAT 1 FIELDS 1 f");
+            needScan();
+            needOnKeys("TYPE", "HSCAN 0", "HPEXPIRETIME FIELDS 1 f", "HPEXPIREAT 1 FIELDS 1 f");
         }
         rights.end();
-        if (walks && primaries.isSharded()) {
+        if (walksKeys && primaries.isSharded()) {
             KeyWalk.requireNoOpenSlots(primaries);
         }
         if (!bringsKeys && !context.selection().isAll()) {
             context.leftOut()
                     .accept("The selection takes no key of the files. Check --include, --exclude and --databases");
         }
-        room.judge();
+        memory.judge();
     }
 }

@@ -25,13 +25,13 @@ final class TargetLoad {
 
     /* The check is a rehearsal: the same code reads the same files and takes the same decisions, and only sends nothing. */
 
-    private static final long LOOK_MILLIS = 50;
-    private static final Duration FREEING = Duration.ofMinutes(1);
+    private static final long POLL_MILLIS = 50;
+    private static final Duration LONGEST_FREEING = Duration.ofMinutes(1);
 
     private final CopyContext context;
     private final LoadFiles files;
     private final List<SoundData> servers;
-    private final LoadOptions choices;
+    private final LoadOptions loadOptions;
     private final boolean hasCommands;
     private final Map<SoundData, Selection> selections = new HashMap<>();
     private final Expiries expiries;
@@ -39,13 +39,13 @@ final class TargetLoad {
     private Staging staging = Staging.NONE;
     private @Nullable KeptKeys kept;
 
-    TargetLoad(CopyContext context, LoadFiles files, LoadOptions choices) {
+    TargetLoad(CopyContext context, LoadFiles files, LoadOptions loadOptions) {
         this.context = context;
         this.files = files;
         this.servers = files.servers();
-        this.choices = choices;
+        this.loadOptions = loadOptions;
         this.hasCommands = servers.stream().anyMatch(server -> server.commands() > 0);
-        this.expiries = new Expiries(hasCommands, choices.asOf(), context.wallClock());
+        this.expiries = new Expiries(hasCommands, loadOptions.asOf(), context.wallClock());
         this.libraries = new LibraryLoad(context);
     }
 
@@ -58,25 +58,25 @@ final class TargetLoad {
      *
      * @throws OperatorNeededException if the target cannot take something, or two servers hold the same key
      */
-    void check(TargetNodes primaries, ProgressSink pulse) throws RetryLaterException, InterruptedException {
+    void check(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
         CommandNames names = new CommandNames(primaries.records().connection());
-        BitSet shared = select(names, pulse);
+        BitSet shared = select(names, progress);
         staging = new Staging(primaries.isSharded(), context.options().existing == Existing.KEEP, shared, false);
         if (staging.all()) {
             kept = new KeptKeys(context);
-            kept.read(primaries, servers, names, pulse);
+            kept.read(primaries, servers, names, progress);
         }
         try {
-            rehearse(primaries, pulse);
+            rehearse(primaries, progress);
         } catch (FilePass.PartsNeeded e) {
             staging = staging.withParts();
-            rehearse(primaries, bytes -> pulse.advance(0));
+            rehearse(primaries, bytes -> progress.advance(0));
         }
         expiries.seal();
     }
 
     /** Decides which keys are taken from each server, and returns the slots that several shards have keys of. */
-    private BitSet select(CommandNames names, ProgressSink pulse) throws RetryLaterException, InterruptedException {
+    private BitSet select(CommandNames names, ProgressSink progress) throws RetryLaterException, InterruptedException {
         BitSet taken = new BitSet();
         BitSet shared = new BitSet();
         boolean haveSlots = true;
@@ -89,9 +89,9 @@ final class TargetLoad {
             }
         }
         KeyOwners owners = new KeyOwners(context);
-        boolean mayOverlap = servers.size() > 1 && !(haveSlots && (shared.isEmpty() || choices.areOneSource()));
+        boolean mayOverlap = servers.size() > 1 && !(haveSlots && (shared.isEmpty() || loadOptions.areOneSource()));
         if (mayOverlap) {
-            owners.read(servers, names, pulse);
+            owners.read(servers, names, progress);
         }
         for (SoundData server : servers) {
             BitSet slots = server.server().slots();
@@ -106,47 +106,48 @@ final class TargetLoad {
         return mayOverlap ? new BitSet() : shared;
     }
 
-    private void rehearse(TargetNodes primaries, ProgressSink pulse) throws RetryLaterException, InterruptedException {
-        TargetCheck check = new TargetCheck(primaries, context, choices.allowsEviction());
+    private void rehearse(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        TargetCheck check = new TargetCheck(primaries, context, loadOptions.allowsEviction());
         List<Map<String, byte[]>> codes = new ArrayList<>();
         for (SoundData server : servers) {
-            codes.add(pass(primaries, server, check, pulse));
+            codes.add(pass(primaries, server, check, progress));
         }
         if (staging.all() || !staging.shared().isEmpty()) {
-            check.onKeys("RENAMENX KEY");
+            check.needOnKeys("RENAMENX KEY");
         }
         if (!staging.shared().isEmpty()) {
-            check.onKeys("RENAME KEY");
+            check.needOnKeys("RENAME KEY");
         }
         check.end(expiries, !staging.isNone());
         libraries.check(primaries, codes);
     }
 
     private Map<String, byte[]> pass(
-            TargetNodes primaries, SoundData server, @Nullable TargetCheck check, ProgressSink pulse)
+            TargetNodes primaries, SoundData server, @Nullable TargetCheck check, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         Selection selection = Objects.requireNonNull(selections.get(server)).with(staging);
         return new FilePass(
-                        new FilePass.Target(primaries, context, selection, check, kept, choices.allowsEviction()),
+                        new FilePass.Target(primaries, context, selection, check, kept, loadOptions.allowsEviction()),
                         expiries,
-                        pulse)
+                        progress)
                 .run(server);
     }
 
     /** Returns how many keys had expired. */
-    long load(TargetNodes primaries, ProgressSink pulse) throws RetryLaterException, InterruptedException {
-        awaitFreeing(primaries, pulse);
+    long load(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
+        awaitFreeing(primaries, progress);
         long evicted = evicted(primaries);
-        removeLeftovers(primaries, pulse);
+        removeLeftovers(primaries, progress);
         expiries.begin(context.newKeySet());
         if (kept != null) {
             kept.takeSkipped();
         }
         libraries.load(primaries);
-        StagedKeys staged = new StagedKeys(primaries, staging, pulse);
+        StagedKeys staged = new StagedKeys(primaries, staging, progress);
         try {
             for (SoundData server : servers) {
-                pass(primaries, server, null, pulse);
+                pass(primaries, server, null, progress);
                 if (staging.parts() || !staging.shared().isEmpty()) {
                     BitSet importing = server.server().importing();
                     staged.endShard(name -> importing.get(context.selection().sourceSlot(name)));
@@ -156,7 +157,7 @@ final class TargetLoad {
             judgeEvictions(primaries, evicted); // a command may have failed on a key that was evicted
             throw e;
         }
-        expiries.settle(primaries, context.selection().with(staging.afterShards()), pulse);
+        expiries.settle(primaries, context.selection().with(staging.afterShards()), progress);
         judgeEvictions(primaries, evicted);
         if (kept != null) {
             long left = kept.takeSkipped() + staged.publish(kept::had);
@@ -172,31 +173,32 @@ final class TargetLoad {
     }
 
     /** Removes the keys that this load, or an earlier one, has left under private names. */
-    void removeLeftovers(TargetNodes primaries, ProgressSink pulse) throws RetryLaterException, InterruptedException {
+    void removeLeftovers(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
         new LargeValues(primaries, context.selection()).removeLeftovers(slot -> true);
         if (!staging.isNone()) {
-            new StagedKeys(primaries, staging, pulse).remove();
+            new StagedKeys(primaries, staging, progress).remove();
         }
     }
 
     /** A server frees removed keys in the background, and until then they count for its maxmemory. */
-    private void awaitFreeing(TargetNodes primaries, ProgressSink pulse)
+    private void awaitFreeing(TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         long since = context.now();
         while (context.options().existing != Existing.KEEP
-                && context.now() - since < FREEING.toNanos()
+                && context.now() - since < LONGEST_FREEING.toNanos()
                 && primaries.facts().stream()
                         .anyMatch(server ->
                                 server.number("maxmemory") > 0 && server.number("lazyfree_pending_objects") > 0)) {
-            pulse.advance(0);
-            Thread.sleep(LOOK_MILLIS);
+            progress.advance(0);
+            Thread.sleep(POLL_MILLIS);
         }
     }
 
     private void judgeEvictions(TargetNodes primaries, long before) throws RetryLaterException, InterruptedException {
         long evicted = evicted(primaries) - before;
         String what = "The target has evicted " + evicted + " keys during the load";
-        if (evicted > 0 && !choices.allowsEviction()) {
+        if (evicted > 0 && !loadOptions.allowsEviction()) {
             throw new OperatorNeededException(what + ". Raise its maxmemory, or use --allow-eviction for a cache");
         }
         if (evicted > 0) {

@@ -74,10 +74,10 @@ final class TargetMemory {
     /** The largest of the settings that match, and no less than {@code atLeast}. */
     static long setting(ServerConnection node, String pattern, long ifHidden, long atLeast)
             throws RetryLaterException, InterruptedException {
-        List<Reply> told = node.askOrError("CONFIG", "GET", pattern).elements();
-        long largest = told.isEmpty() ? ifHidden : atLeast;
-        for (int i = 1; i < told.size(); i += 2) {
-            String number = String.valueOf(told.get(i).string());
+        List<Reply> reply = node.askOrError("CONFIG", "GET", pattern).elements();
+        long largest = reply.isEmpty() ? ifHidden : atLeast;
+        for (int i = 1; i < reply.size(); i += 2) {
+            String number = String.valueOf(reply.get(i).string());
             largest = Math.max(largest, number.matches("\\d{1,18}") ? Long.parseLong(number) : ifHidden);
         }
         return largest;
@@ -142,7 +142,7 @@ final class TargetMemory {
                     + (facts.mayEvict() && !allowsEviction
                             ? ". For a cache that may lose keys, use --allow-eviction"
                             : "");
-            // A server without that field is of another make, and may keep its data in any way.
+            // A server without used_memory_startup is another product, and may keep its data in any way.
             if (need.least() > room && empty > 0) {
                 throw new OperatorNeededException(
                         "The load needs at least " + size(need.least()) + " of memory, and " + has);
@@ -167,12 +167,12 @@ final class TargetMemory {
         } else if (isRemoved && !limited.isEmpty()) {
             KeyWalk.Scope selected = new KeyWalk.Scope(SlotSets.all(), context.selection(), -1);
             KeyWalk walk = new KeyWalk(primaries, selected, KeyWalk.Wanted.ALL, (node, primary, database, keys) -> {
-                Node its = limited.get(primary);
-                if (its != null && !keys.isEmpty()) {
+                Node limit = limited.get(primary);
+                if (limit != null && !keys.isEmpty()) {
                     List<CommandWords> sizes = keys.stream()
                             .map(key -> CommandWords.of(ascii("MEMORY"), ascii("USAGE"), key))
                             .toList();
-                    long all = its.facts.number("used_memory");
+                    long all = limit.facts.number("used_memory");
                     for (Reply size : node.askAll(sizes)) {
                         freed.merge(
                                 primary,

@@ -82,21 +82,21 @@ final class TargetRights {
         private final TargetNode primary;
         private final Set<String> tried = new HashSet<>();
         private final List<CommandWords> waiting = new ArrayList<>();
-        private final @Nullable String noTransactions;
+        private final @Nullable String transactionRefusal;
         private final @Nullable String user;
         private final boolean hasAllKeys;
         private long bytes;
 
         Node(TargetNode primary) throws RetryLaterException, InterruptedException {
             this.primary = primary;
-            try (TargetNode aside = context.connectExtra(primary)) {
-                Reply told = aside.connection().askOrError(MULTI);
-                if (!(told instanceof Reply.Failure)) {
-                    told = aside.connection().askOrError("EXEC");
+            try (TargetNode separate = context.connectExtra(primary)) {
+                Reply reply = separate.connection().askOrError(MULTI);
+                if (!(reply instanceof Reply.Failure)) {
+                    reply = separate.connection().askOrError("EXEC");
                 }
-                noTransactions = told instanceof Reply.Failure failure ? withoutArguments(failure) : null;
+                transactionRefusal = reply instanceof Reply.Failure failure ? withoutArguments(failure) : null;
             }
-            user = noTransactions == null
+            user = transactionRefusal == null
                     ? null
                     : primary.connection().askOrError("ACL", "WHOAMI").string();
             hasAllKeys =
@@ -107,8 +107,8 @@ final class TargetRights {
         void need(CommandWords words) throws RetryLaterException, InterruptedException {
             String name = words.name();
             if (name.equals("MULTI")) {
-                if (noTransactions != null) {
-                    throw refused(Map.of("MULTI and EXEC", noTransactions));
+                if (transactionRefusal != null) {
+                    throw refused(Map.of("MULTI and EXEC", transactionRefusal));
                 }
                 return;
             }
@@ -154,9 +154,9 @@ final class TargetRights {
                             + ". Grant its user these commands and their keys, or choose a target that has not renamed them");
         }
 
-        /** For each command, why the node refuses it; null if it does not, or that cannot be told. */
+        /** For each command, why the node refuses it; null if it does not, or if that cannot be found out. */
         List<@Nullable String> refusals(List<CommandWords> commands) throws RetryLaterException, InterruptedException {
-            List<Reply> replies = noTransactions == null ? queued(commands) : dryRuns(commands);
+            List<Reply> replies = transactionRefusal == null ? queued(commands) : dryRuns(commands);
             if (replies.isEmpty()) {
                 context.leftOut()
                         .accept("It could not be checked whether " + primary.node()
@@ -175,14 +175,14 @@ final class TargetRights {
         }
 
         private List<Reply> queued(List<CommandWords> commands) throws RetryLaterException, InterruptedException {
-            try (TargetNode aside = context.connectExtra(primary)) {
+            try (TargetNode separate = context.connectExtra(primary)) {
                 // Nothing is sent to a proxy that would run it at once.
-                boolean queues = aside.connection().askOrError(MULTI) instanceof Reply.Status
+                boolean queues = separate.connection().askOrError(MULTI) instanceof Reply.Status
                         && "QUEUED"
-                                .equals(aside.connection()
+                                .equals(separate.connection()
                                         .askOrError("INFO", "server")
                                         .string());
-                return queues ? aside.connection().askAll(commands) : List.of();
+                return queues ? separate.connection().askAll(commands) : List.of();
             }
         }
 

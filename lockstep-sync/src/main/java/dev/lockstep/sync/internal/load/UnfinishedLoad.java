@@ -48,7 +48,7 @@ final class UnfinishedLoad {
 
     /** Call this before a load that writes under the real names. */
     void begin(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        if (covers()) {
+        if (coversEarlier()) {
             Instant now = Instant.ofEpochMilli(context.wallClock().getAsLong());
             primaries.records().connection().ask("SET", key, now + " of " + context.selection());
         }
@@ -56,12 +56,13 @@ final class UnfinishedLoad {
 
     /** Call this after such a load. */
     void end(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        if (covers()) {
+        if (coversEarlier()) {
             primaries.records().connection().ask("DEL", key);
         }
     }
 
-    private boolean covers() {
+    /** Whether this load replaces all keys of the earlier one, so that it may overwrite and delete the key. */
+    private boolean coversEarlier() {
         return earlier == null || context.selection().isAll() || selected(context.selection());
     }
 }

@@ -41,8 +41,8 @@ final class FolderFuzz {
             List<byte[]> seeds = new ArrayList<>();
             for (Path file : made(folder, names)) {
                 String text = Files.readString(file, StandardCharsets.ISO_8859_1);
-                String unsigned = text.replaceAll("(?m)^crc32c .*\n| \\p{XDigit}{8}(?=\n)", "");
-                seeds.add(((char) seeds.size() + unsigned).getBytes(StandardCharsets.ISO_8859_1));
+                String withoutChecksum = text.replaceAll("(?m)^crc32c .*\n| \\p{XDigit}{8}(?=\n)", "");
+                seeds.add(((char) seeds.size() + withoutChecksum).getBytes(StandardCharsets.ISO_8859_1));
             }
             return seeds;
         } finally {
@@ -102,7 +102,7 @@ final class FolderFuzz {
         String text = String.join("\n", lines) + "\n";
         return (file.matches("(moments|exact)/.*")
                         ? lines.stream()
-                                .map(line -> CheckedText.signed(line) + "\n")
+                                .map(line -> CheckedText.withChecksum(line) + "\n")
                                 .collect(Collectors.joining())
                         : text + "crc32c " + CheckedText.sum(text) + "\n")
                 .getBytes(StandardCharsets.UTF_8);

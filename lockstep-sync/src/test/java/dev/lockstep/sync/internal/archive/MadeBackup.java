@@ -146,9 +146,9 @@ public final class MadeBackup implements AutoCloseable {
     public void tidy(boolean packs, List<String> after) throws IOException, InterruptedException {
         BackupFolder backup = BackupFolder.open(folder);
         Instant horizon = now.minus(archive.keep());
-        Retention.list(archive, backup, horizon, log.open());
+        Retention.updateHead(archive, backup, horizon, log.firstOpenFile());
         new ClosedFiles(folder, packs, after, Duration.ofMinutes(1), Clock.fixed(now, ZoneOffset.UTC), warning -> {})
-                .turn(backup, log.open());
+                .packAndHandOn(backup, log.firstOpenFile());
         Retention.apply(backup, horizon, Set.of());
     }
 

@@ -106,7 +106,7 @@ class UploadedCopyTest {
                 text -> Files.writeString(warned, text, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
 
         new ClosedFiles(folder, false, waitsForTheWarning, Duration.ofMillis(50), Clock.systemUTC(), warnings)
-                .turn(BackupFolder.open(folder), new Serial(0, ""));
+                .packAndHandOn(BackupFolder.open(folder), new Serial(0, ""));
 
         assertThat(warned).content().contains("base.rdb has run for");
     }

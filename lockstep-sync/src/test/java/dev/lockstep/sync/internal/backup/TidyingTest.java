@@ -33,14 +33,14 @@ class TidyingTest {
                     new ClosedFiles(made.folder, false, List.of(), Duration.ofHours(1), clock, tidying::delayed);
             tidying.spare(Set.of(), false);
 
-            tidying.turn(closed);
+            tidying.tidy(closed);
             tidying.clockIsAhead(Duration.ofDays(30));
-            tidying.turn(closed);
+            tidying.tidy(closed);
             assertThat(MadeBackup.files(folder, ".*rdb")).hasSize(4);
             assertThat(warnings).singleElement().asString().contains("43200 minutes ahead");
 
             tidying.clockIsAhead(Duration.ZERO);
-            tidying.turn(closed);
+            tidying.tidy(closed);
             assertThat(MadeBackup.files(folder, ".*rdb")).hasSize(2);
         }
     }
