@@ -87,9 +87,9 @@ public final class CrossSlots {
 
             @Override
             public void visit(Effect.FlushSlots flush) throws RetryLaterException, InterruptedException {
-                BitSet some = SlotRange.toSet(flush.slots());
-                some.and(slots.get());
-                flush(some, -1, parts);
+                BitSet flushed = SlotRange.toSet(flush.slots());
+                flushed.and(slots.get());
+                flush(flushed, -1, parts);
             }
 
             @Override
@@ -112,7 +112,7 @@ public final class CrossSlots {
     }
 
     /** A slot that supplies a value must not be past this step, since the value may have changed. */
-    private static void present(Parts parts, int slot) {
+    private static void requireNotPast(Parts parts, int slot) {
         if (parts.isPast(slot)) {
             throw new KeyDiffersException("a failover of the target took back what had come from another slot");
         }
@@ -122,7 +122,7 @@ public final class CrossSlots {
         Effect.SlotKey from = relocation.from();
         Effect.SlotKey to = relocation.to();
         if (parts.next(to.slot())) {
-            present(parts, from.slot());
+            requireNotPast(parts, from.slot());
             ServerConnection node = at(from.slot());
             long clock = node.expiries().clock(node);
             CommandWords expiry = node.expiries().about(from.bytes());
@@ -134,7 +134,7 @@ public final class CrossSlots {
             }
             parts.commit(
                     to.slot(),
-                    List.of(applied(
+                    List.of(command(
                             ascii("RESTORE"),
                             to.bytes(),
                             ascii(Long.toString(Math.max(0, time))),
@@ -143,13 +143,13 @@ public final class CrossSlots {
                             ascii("ABSTTL"))));
         }
         if (!relocation.keepsSource() && parts.next(from.slot())) {
-            parts.commitLater(from.slot(), List.of(applied(ascii("DEL"), from.bytes())));
+            parts.commitLater(from.slot(), List.of(command(ascii("DEL"), from.bytes())));
         }
     }
 
     private void transfer(Effect.Transfer transfer, Parts parts) throws RetryLaterException, InterruptedException {
         if (parts.next(transfer.toSlot())) {
-            present(parts, transfer.fromSlot());
+            requireNotPast(parts, transfer.fromSlot());
             byte[] element = transfer.element();
             if (element == null) {
                 element = at(transfer.fromSlot()).ask(transfer.peek()).bytes();
@@ -174,7 +174,7 @@ public final class CrossSlots {
         CommandWords words = computation.words();
         List<CompletableFuture<Reply>> values = new ArrayList<>();
         for (int place : computation.keysInOtherSlots()) {
-            present(parts, words.slot(place));
+            requireNotPast(parts, words.slot(place));
             values.add(at(words.slot(place)).send(dump(words.bytes(place))));
         }
         for (int i = 0; i < values.size(); i++) {
@@ -185,8 +185,8 @@ public final class CrossSlots {
                     .bytes();
             names.put(place, name);
             if (value != null) {
-                commands.add(applied(ascii("RESTORE"), name, ascii("0"), value, ascii("REPLACE")));
-                removals.add(applied(ascii("DEL"), name));
+                commands.add(command(ascii("RESTORE"), name, ascii("0"), value, ascii("REPLACE")));
+                removals.add(command(ascii("DEL"), name));
             }
         }
         commands.add(new TargetCommand(0, computation.with(names), ExpectedReply.ANY));
@@ -213,7 +213,7 @@ public final class CrossSlots {
         return CommandWords.of(ascii("DUMP"), key);
     }
 
-    private static TargetCommand applied(byte[]... words) {
+    private static TargetCommand command(byte[]... words) {
         return new TargetCommand(0, CommandWords.of(words), ExpectedReply.ANY);
     }
 }

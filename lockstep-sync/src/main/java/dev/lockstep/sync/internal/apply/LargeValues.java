@@ -39,11 +39,11 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LargeValues {
     /* Commands build the value under a temporary key of the same slot, and RENAME puts it in place, so no reader sees a part of it.
-     * A slot of the source has one temporary key in it, since only one source shard writes that. A hash notes that key while it
-     * exists: after a crash the value may be gone at the source, and then nothing else would lead to what is left of it. */
+     * Each slot of the source needs only one temporary key there, since only one source shard writes it. A hash lists that key while
+     * it exists: after a crash the value may be gone at the source, and then nothing else would lead to the leftover. */
 
-    /** No server can be set to take less. */
-    private static final long SURELY_TAKEN = 1 << 20;
+    /** The least value that a server accepts for {@code proto-max-bulk-len}. */
+    private static final long LEAST_LIMIT = 1 << 20;
 
     /** The place of the payload in RESTORE. */
     private static final int PAYLOAD = 3;
@@ -51,14 +51,14 @@ public final class LargeValues {
     private final SlotRouting route;
     private final Selection selection;
     private final Map<TargetNode, Long> limits = new HashMap<>();
-    private final Set<TargetNode> assumed = new HashSet<>();
+    private final Set<TargetNode> hidingTheirLimit = new HashSet<>();
 
     public LargeValues(SlotRouting route, Selection selection) {
         this.selection = selection;
         this.route = route;
     }
 
-    /** A temporary key. Its slots differ if the value gets another name. */
+    /** A temporary key. Its two slots differ if a mapping renames the key. */
     private record Part(int database, int slot, int sourceSlot) {
         String name(OwnKeys own) {
             return own.part(slot) + (slot == sourceSlot ? "" : ":" + sourceSlot);
@@ -72,7 +72,7 @@ public final class LargeValues {
 
     /** Whether a node takes a payload of this length. */
     boolean isOnePayload(TargetNode primary, long length) throws RetryLaterException, InterruptedException {
-        return length <= SURELY_TAKEN || length <= limit(primary);
+        return length <= LEAST_LIMIT || length <= limit(primary);
     }
 
     /** Whether this RESTORE has a payload that the node does not take. False for a shorter command, such as a deletion. */
@@ -83,7 +83,7 @@ public final class LargeValues {
 
     /** Whether a value is worth a try although it seems too large: no commands can build it, and the node hides its limit. */
     boolean isWorthATry(TargetNode primary, RdbType type) {
-        return assumed.contains(primary) && (type == RdbType.STRING || type == RdbType.MODULE_2);
+        return hidingTheirLimit.contains(primary) && (type == RdbType.STRING || type == RdbType.MODULE_2);
     }
 
     /** Managed services have no CONFIG; they get the default. */
@@ -95,7 +95,7 @@ public final class LargeValues {
             limit = setting == null ? CommandStream.MAX_BULK : Long.parseLong(setting);
             limits.put(primary, limit);
             if (setting == null) {
-                assumed.add(primary);
+                hidingTheirLimit.add(primary);
             }
         }
         return limit;

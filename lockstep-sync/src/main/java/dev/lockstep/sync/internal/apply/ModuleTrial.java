@@ -61,7 +61,7 @@ public final class ModuleTrial {
         }
     }
 
-    /** That is all that a server says about a module that it lacks. */
+    /** A server that lacks the module of a value refuses it only with these words. */
     static boolean isUnreadable(String refusal) {
         return refusal.contains("Bad data format");
     }

@@ -34,7 +34,7 @@ import java.util.function.LongSupplier;
 public final class Planner {
 
     /** These set expiry times of hash fields, which get no grace. Nor do those in the payload of a RESTORE. */
-    private static final Set<ReplicatedCommand> OF_FIELDS =
+    private static final Set<ReplicatedCommand> FIELD_EXPIRIES =
             Set.of(ReplicatedCommand.HPEXPIREAT, ReplicatedCommand.HSETEX);
 
     private static final byte[] OWN = OwnKeys.beginning();
@@ -47,11 +47,11 @@ public final class Planner {
     /** The result of the last lookup. Most units are in the same part as the one before. */
     private ArrivalTimes.Part arrived = new ArrivalTimes.Part(0, OptionalLong.empty());
 
-    private boolean graceful;
+    private boolean delaysExpiry;
 
     /**
      * @param wallClock milliseconds since 1970
-     * @param arrivals of the stream
+     * @param arrivals when each part of the stream arrived
      */
     public Planner(TargetFit fit, Selection selection, LongSupplier wallClock, ArrivalTimes arrivals) {
         this.arrivals = arrivals;
@@ -62,12 +62,12 @@ public final class Planner {
     }
 
     /** Whether expiry times are written with {@link ExpiryGrace#GRACE grace} from now on. */
-    public void graceful(boolean on) {
-        graceful = on;
+    public void delayExpiry(boolean on) {
+        delaysExpiry = on;
     }
 
-    public boolean isGraceful() {
-        return graceful;
+    public boolean delaysExpiry() {
+        return delaysExpiry;
     }
 
     /** Handles commands that sync or the target does not know. */
@@ -133,7 +133,10 @@ public final class Planner {
             return new Plan(steps);
         }
 
-        /** The commands that built the value wrote to an own key of another copy, so the target did not get them. */
+        /**
+         * Whether another copy, whose target is this source, renames a large value into place. It has built the value under an own
+         * key, so the target did not get those commands.
+         */
         private boolean putsLargeValueInPlace(CommandWords words) {
             return words.count() == 3
                     && words.begins(1, OWN)
@@ -142,7 +145,10 @@ public final class Planner {
                     && selection.copies(new DatabaseKey(database, words.view(2)));
         }
 
-        /** Another copy brings values from other slots under own keys. With a mapping, all keys that are left out look like those. */
+        /**
+         * If the source is the target of another copy, that copy puts values from other slots under its own keys, and computes from
+         * them. A mapping gives all keys that are left out such names, so this test is skipped with one.
+         */
         private boolean computesFromOwnKeys(CommandWords words) {
             if (database != 0 || !unit.isTransaction() || !selection.map().isNone()) {
                 return false;
@@ -235,7 +241,7 @@ public final class Planner {
         }
 
         @Override
-        public void visit(Effect.SlotEvent news) {
+        public void visit(Effect.SlotEvent event) {
             throw new SlotsMovedException("the source moves whole slots at once (offset " + unit.to() + ")");
         }
 
@@ -283,8 +289,9 @@ public final class Planner {
                 return;
             }
             SlotCommand written = command.command() == ReplicatedCommand.RESTORE ? restored(command) : command;
-            written =
-                    graceful && !OF_FIELDS.contains(command.command()) ? written.withGrace(ExpiryGrace.GRACE) : written;
+            written = delaysExpiry && !FIELD_EXPIRIES.contains(command.command())
+                    ? written.withGrace(ExpiryGrace.GRACE)
+                    : written;
             local.computeIfAbsent(command.slot(), slot -> new ArrayList<>())
                     .add(new TargetCommand(database, written.words(), expected));
         }

@@ -6,7 +6,7 @@ import dev.lockstep.sync.internal.rdb.Conversion;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
 
-/** Learns what a load would send to the target, in its place. Slots, databases and names are the target's. */
+/** Receives what a load would send, in place of the target. Slots, databases and names are the target's. */
 public interface Rehearsal {
 
     /** A key of a snapshot. */
@@ -14,7 +14,7 @@ public interface Rehearsal {
             throws IOException, RetryLaterException, InterruptedException;
 
     /**
-     * A command that brings a key of a snapshot, or a part of it.
+     * A command that writes a key of a snapshot, or a part of it.
      *
      * @param payload how many bytes of the value it has besides these words
      */
@@ -22,7 +22,7 @@ public interface Rehearsal {
             throws RetryLaterException, InterruptedException;
 
     /**
-     * The one command that brings a key of a snapshot.
+     * The one command that writes a whole key of a snapshot.
      *
      * @param isPlain whether it is a short string that does not expire
      */

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class SnapshotBatch implements Consumer<Reply> {
 
-    private static final int STRINGS_TOGETHER = 64;
+    private static final int MSET_PAIRS = 64;
     private static final int STRING_BYTES = 32 << 10;
     private static final byte[] MSET = ascii("MSET");
     private static final Pattern LACKS_KEY =
@@ -35,7 +35,7 @@ final class SnapshotBatch implements Consumer<Reply> {
     private int slot;
     private long firstGathered;
 
-    private int answered; // of the event loop
+    private int answered; // confined to the event loop
     private volatile boolean done;
 
     /**
@@ -86,7 +86,7 @@ final class SnapshotBatch implements Consumer<Reply> {
             slot = itsSlot;
         }
         strings.add(key, value);
-        if (strings.count() == STRINGS_TOGETHER || strings.bytes() >= STRING_BYTES) {
+        if (strings.count() == MSET_PAIRS || strings.bytes() >= STRING_BYTES) {
             endStrings();
         }
     }
@@ -109,7 +109,7 @@ final class SnapshotBatch implements Consumer<Reply> {
     }
 
     /** A buffer for the rest of a command of which parts were handed over. */
-    ByteBuf rest(int room) {
+    ByteBuf remainder(int room) {
         bytes = to.link().buffer(room);
         return bytes;
     }

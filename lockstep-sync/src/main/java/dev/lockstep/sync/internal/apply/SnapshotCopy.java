@@ -166,9 +166,9 @@ public final class SnapshotCopy {
                 }
                 if (taken && splitter.position() > mark) {
                     if (isKey) {
-                        carry();
+                        sendKey();
                     } else if (watch.takesLibrary()) {
-                        carryFunctions();
+                        sendFunctions();
                     }
                 }
                 if (++keys % KEYS_PER_MARK == 0) {
@@ -188,7 +188,7 @@ public final class SnapshotCopy {
         return selection.isAll() || selection.takesAtSource(DatabaseKey.of(splitter.db(), SnapshotKeys.copy(key)));
     }
 
-    private void carry() throws IOException, InterruptedException, RetryLaterException {
+    private void sendKey() throws IOException, InterruptedException, RetryLaterException {
         RestoreStamp stamp = stamps.computeIfAbsent(splitter.value().type(), type -> RestoreStamp.of(type, target));
         RdbString key = selection.map().renames()
                 ? RdbString.of(selection.nameAtTarget(SnapshotKeys.copy(splitter.key())))
@@ -203,15 +203,15 @@ public final class SnapshotCopy {
                     + ", and the target has " + databases + ". Set databases in its configuration to more");
         }
         int slot = route.isSharded() ? KeySlot.of(key.data(), key.from(), key.length()) : 0;
-        long expireAt = splitter.expireAt() < 0 ? -1 : graced(key, splitter.expireAt());
+        long expireAt = splitter.expireAt() < 0 ? -1 : timeToWrite(key, splitter.expireAt());
         SnapshotWriter writer = writer(route.of(slot));
         CutValue value = splitter.value();
         if (modules != null && modules.untriedType(value) != null) {
             SnapshotKeys.tryModule(splitter, SnapshotKeys.conversion(splitter, target, losses), modules);
         }
-        ProvisionalTimes graces = FieldGrace.concerns(value.type()) ? fieldTimes : null;
+        ProvisionalTimes provisional = FieldGrace.concerns(value.type()) ? fieldTimes : null;
         Rehearsal instead = rehearsal;
-        if (graces == null
+        if (provisional == null
                 && value.fits(stamp)
                 && (large.isOnePayload(writer.primary(), value.payloadLength())
                         || large.isWorthATry(writer.primary(), value.type()))) {
@@ -227,8 +227,8 @@ public final class SnapshotCopy {
         }
         Conversion conversion = SnapshotKeys.conversion(splitter, target, losses);
         conversion.warnings().forEach(leftOut);
-        if (graces != null) {
-            Conversion graced = SnapshotKeys.withFieldGrace(splitter, conversion, graces);
+        if (provisional != null) {
+            Conversion graced = SnapshotKeys.withFieldGrace(splitter, conversion, provisional);
             timedFields |= graced != conversion;
             conversion = graced;
         }
@@ -260,7 +260,7 @@ public final class SnapshotCopy {
         return writer;
     }
 
-    private long graced(RdbString key, long expireAt) {
+    private long timeToWrite(RdbString key, long expireAt) {
         try {
             return keyTimes.applyAsLong(expireAt);
         } catch (OperatorNeededException e) {
@@ -271,7 +271,7 @@ public final class SnapshotCopy {
         }
     }
 
-    private void carryFunctions() throws IOException, InterruptedException, RetryLaterException {
+    private void sendFunctions() throws IOException, InterruptedException, RetryLaterException {
         RestoreStamp stamp = RestoreStamp.of(splitter.value().type(), target);
         if (!stamp.isAccepted()) {
             throw DumpPayload.librariesRefused(stamp);

@@ -73,7 +73,7 @@ public final class SnapshotKeys {
     }
 
     /**
-     * Fails at the first value that the target cannot hold. Waits for the whole snapshot, unless its form has no such value.
+     * Fails at the first value that the target cannot hold. Waits for the whole snapshot, unless its RDB format can have no such value.
      *
      * @param copied whether a key of a database is to be copied
      * @throws OperatorNeededException names the key
@@ -156,7 +156,7 @@ public final class SnapshotKeys {
         }
     }
 
-    /** Damage stays the direct cause, since a new snapshot may cure it. */
+    /** Adds the key to a refusal. Damage stays the direct cause, since a new snapshot may cure it. */
     static OperatorNeededException named(int database, byte[] key, OperatorNeededException why) {
         return new OperatorNeededException(
                 "The key '" + KeyText.brief(key, 0, key.length) + "' (database " + database + ") cannot be copied: "

@@ -84,7 +84,7 @@ public final class SnapshotWriter {
         select(place, database);
         boolean small = value.length() <= CHUNK_BYTES;
         if (!small) {
-            flush(); // so that the parts of this command come together
+            flush(); // so that no other command shares the batch of this one
         }
         SnapshotBatch batch = gathered(place);
         ByteBuf out = head(batch.command(place), key, expireAt, value.length());
@@ -96,7 +96,7 @@ public final class SnapshotWriter {
             primary.send(batch.part(), 0, none -> {});
             value.writeTo((data, length) ->
                     primary.send(primary.link().buffer(length).writeBytes(data, 0, length), 0, none -> {}));
-            tail(batch.rest(BATCH_BYTES), expireAt);
+            tail(batch.remainder(BATCH_BYTES), expireAt);
             flush();
         }
     }
@@ -141,7 +141,7 @@ public final class SnapshotWriter {
             throws IOException, InterruptedException, RetryLaterException {
         boolean isInMemory = value.isInMemory();
         if (!isInMemory) {
-            flush(); // so that the parts of this command come together
+            flush(); // so that no other command shares the batch of this one
         }
         SnapshotBatch batch = gathered(value.from());
         ByteBuf out = head(batch.command(value.from()), key, expireAt, value.payloadLength());
@@ -150,7 +150,7 @@ public final class SnapshotWriter {
         } else {
             primary.send(batch.part(), 0, none -> {});
             stream(value.payload(stamp));
-            out = batch.rest(BATCH_BYTES);
+            out = batch.remainder(BATCH_BYTES);
         }
         tail(out, expireAt);
         if (!isInMemory) {

@@ -29,7 +29,7 @@ public final class ValueWriter {
     /* The values go in pipelines: with a round trip for each key, a distant target falls behind a source that keeps changing them. */
 
     /** A rewritten value can be far larger than the one that was read, so the reader's limit does not suffice. */
-    private static final long TOGETHER_BYTES = 32L << 20;
+    private static final long BATCH_BYTES = 32L << 20;
 
     /**
      * @param key as the target names it
@@ -71,7 +71,7 @@ public final class ValueWriter {
                     .computeIfAbsent(value.key().database(), none -> new ArrayList<>())
                     .add(write);
             bytes += write.command().bytes();
-            if (bytes >= TOGETHER_BYTES) {
+            if (bytes >= BATCH_BYTES) {
                 send(byDatabase);
                 byDatabase.clear();
                 bytes = 0;

@@ -11,7 +11,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A thread that copies some of the source, until it is stopped or a failure lasts. Thread-safe.
+ * A thread that copies one or all shards of the source, until it is stopped or a failure needs the operator. Thread-safe.
  *
  * <p>It runs a series of sessions. Each connects to the target, reads its progress there, and resumes from that. Any failure ends the
  * session. So there is one way to resume, whether a connection was lost, a primary replaced, or this process killed.
@@ -31,7 +31,7 @@ public abstract class CopyThread {
     /** Guarded by this. */
     private boolean interruptible;
 
-    /** @param subject what it copies, as the beginning of a sentence */
+    /** @param subject what it copies, such as "Source shard 1"; messages begin with it */
     protected CopyThread(String threadName, String subject) {
         this.subject = subject;
         this.thread = new Thread(this::run, threadName);
@@ -78,7 +78,7 @@ public abstract class CopyThread {
     }
 
     /**
-     * The last thing that the thread does.
+     * Called on the thread just before it ends.
      *
      * @param why null if it was stopped
      */
@@ -90,7 +90,7 @@ public abstract class CopyThread {
         }
     }
 
-    /** Reports a failure that may pass. */
+    /** Reports a failure after which the copy tries again. */
     public final void setback(String why) {
         setbacks.incrementAndGet();
         shards().forEach(shard -> shard.setback(why));

@@ -67,7 +67,7 @@ public final class ShardProgress {
         }
     }
 
-    /** So many bytes and keys of the snapshot are copied. */
+    /** Reports how many bytes and keys of the snapshot have been copied. */
     public synchronized void snapshot(long bytes, long total, long copiedKeys) {
         snapshotBytes = bytes;
         snapshotTotal = total;
@@ -108,7 +108,7 @@ public final class ShardProgress {
         units++;
     }
 
-    /** A copy key by key has read a value in a round. That stands for the snapshot, until the copy is live. */
+    /** A copy key by key has read a value in a scan of all keys. Until the copy is live, such values count as its snapshot. */
     public synchronized void valueRead(int bytes) {
         if (phase != SyncProgress.Phase.LIVE) {
             keys++;
@@ -130,7 +130,7 @@ public final class ShardProgress {
         trouble = "";
     }
 
-    /** Reports a failure that may pass. */
+    /** Reports a failure after which the copy tries again. */
     void setback(String why) {
         boolean changed;
         synchronized (this) {

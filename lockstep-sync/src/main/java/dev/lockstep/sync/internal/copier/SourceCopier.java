@@ -12,16 +12,16 @@ public interface SourceCopier extends AutoCloseable {
     List<SyncProgress.Lane> progress();
 
     /**
-     * A test of whether the target has once held all that the source was last seen to have written. For one thread.
+     * Returns a test that one thread may poll: whether the target has caught up with what the source was last seen to have written.
      *
-     * @param bound after which the caller gives up
+     * @param bound how long the caller will poll
      */
     BooleanSupplier inStep(Duration bound);
 
     /** Counts the failures so far. An unchanged count proves that none happened in between. */
     long setbacks();
 
-    /** The number of the target's record that has the phase of a shard; -1 if the shard is not being copied. */
+    /** The number under which the target stores the record of a shard; -1 if the shard is not being copied. */
     int numberOf(String shard);
 
     /** @throws RuntimeException the failure that has ended the copy, if one has */

@@ -40,8 +40,8 @@ final class CutOverDecision {
         REPORT_UNEQUAL
     }
 
-    /** What must stay the same from the beginning of an early comparison to the end of the cut-over. */
-    record Calm(long setbacks, Map<String, String> histories) {}
+    /** The count of setbacks and the replication id of each shard. Neither may change once an early comparison has begun. */
+    record Baseline(long setbacks, Map<String, String> histories) {}
 
     private CutOverDecision() {}
 
@@ -65,8 +65,8 @@ final class CutOverDecision {
         return Step.COMPARE_EARLY;
     }
 
-    /** @param since when the early comparison began; null without one */
-    static Step afterPause(@Nullable Calm since, List<PausedAt> positions) {
+    /** @param since the baseline of the early comparison; null if there was none */
+    static Step afterPause(@Nullable Baseline since, List<PausedAt> positions) {
         if (since != null
                 && positions.stream()
                         .anyMatch(at -> !at.history().equals(since.histories().get(at.shard())))) {

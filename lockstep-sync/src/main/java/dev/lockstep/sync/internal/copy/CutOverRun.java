@@ -4,7 +4,7 @@ import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copier.SourceCopier;
-import dev.lockstep.sync.internal.copy.CutOverDecision.Calm;
+import dev.lockstep.sync.internal.copy.CutOverDecision.Baseline;
 import dev.lockstep.sync.internal.copy.CutOverDecision.Step;
 import dev.lockstep.sync.internal.copy.SourcePause.PausedAt;
 import dev.lockstep.sync.internal.keywise.KeywiseCopier;
@@ -24,7 +24,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Ends a copy by the steps that {@link CutOverDecision} chooses. Serves once. Confined to one thread. */
+/** Ends a copy by the steps that {@link CutOverDecision} chooses. Used for one cut-over. Confined to one thread. */
 final class CutOverRun implements AutoCloseable {
 
     private static final long POLL_MILLIS = 1;
@@ -41,7 +41,7 @@ final class CutOverRun implements AutoCloseable {
     private EarlyProof.@Nullable Comparison comparison;
 
     /** The state when the early comparison began; null without one. */
-    private @Nullable Calm calm;
+    private @Nullable Baseline baseline;
 
     private Map<String, Long> writesBefore = Map.of();
     private List<PausedAt> positions = List.of();
@@ -84,26 +84,26 @@ final class CutOverRun implements AutoCloseable {
 
     private void awaitInStep() throws InterruptedException {
         while (!copy.awaitInStep(context.timeout())) {
-            // however long it takes
+            // a cut-over waits without a time limit
         }
     }
 
     private Step compareEarly() throws InterruptedException {
-        Calm before = calmNow();
+        Baseline before = baselineNow();
         EarlyProof.Comparison begun = pause.pauses() && proof instanceof EarlyProof early
                 ? early.begin(context.touched(), context.target(), steps)
                 : null;
         comparison = begun;
-        calm = begun == null ? null : before;
+        baseline = begun == null ? null : before;
         if (begun == null) {
             return Step.PAUSE;
         }
         steps.accept("Comparing while writes go on ...");
         begun.compareAll();
         awaitInStep();
-        connect(); // now, so that no keys change for that long between the last round and the pause
+        connect(); // before the last rounds: keys that change while it connects would lengthen the pause
         boolean mayBeEqual = begun.narrow();
-        String lostTrack = calmNow().equals(before) ? begun.lostTrack() : "a failure interrupted the copy";
+        String lostTrack = baselineNow().equals(before) ? begun.lostTrack() : "a failure interrupted the copy";
         Step next = CutOverDecision.afterEarlyComparison(++comparisons, mayBeEqual, lostTrack);
         if (next == Step.COMPARE_EARLY) {
             steps.accept("The comparison begins again, because " + lostTrack + ".");
@@ -113,13 +113,13 @@ final class CutOverRun implements AutoCloseable {
         return next;
     }
 
-    private Calm calmNow() {
+    private Baseline baselineNow() {
         Map<String, String> histories = new HashMap<>();
         for (Shard shard : copy.source().shards()) {
             Position position = Shards.position(shard);
             histories.put(shard.name(), position == null ? "" : position.history());
         }
-        return new Calm(copier.setbacks(), histories);
+        return new Baseline(copier.setbacks(), histories);
     }
 
     private void connect() throws InterruptedException {
@@ -135,7 +135,7 @@ final class CutOverRun implements AutoCloseable {
                         : "Checking that nobody writes to the source ...");
         writesBefore = writeCounts();
         positions = pause.begin();
-        Step next = CutOverDecision.afterPause(calm, positions);
+        Step next = CutOverDecision.afterPause(baseline, positions);
         if (copier instanceof KeywiseCopier keywise) {
             CompletableFuture<Void> settled = keywise.settled();
             lacking = () ->
@@ -165,9 +165,9 @@ final class CutOverRun implements AutoCloseable {
 
     private Step compare() throws InterruptedException {
         handOver.awaitReplicas();
-        steps.accept(
-                "The target holds all that was acknowledged. Comparing" + (calm == null ? "" : " the rest") + " ...");
-        setbacksBefore = calm == null ? copier.setbacks() : calm.setbacks();
+        steps.accept("The target holds all that was acknowledged. Comparing" + (baseline == null ? "" : " the rest")
+                + " ...");
+        setbacksBefore = baseline == null ? copier.setbacks() : baseline.setbacks();
         boolean equal = comparison == null ? proof.holds() : comparison.holds();
         String writtenTo = writtenTo();
         positions = pause.checkNow();
@@ -185,8 +185,8 @@ final class CutOverRun implements AutoCloseable {
     private CutOver handOver(Duration hold) throws InterruptedException {
         handOver.removeRecords(
                 positions.stream().map(at -> copier.numberOf(at.shard())).toList(), proof, pause::check);
-        if (calm == null) { // a short cut-over puts this off until the application can go on
-            handOver.removeTheRest();
+        if (baseline == null) { // after an early comparison the pause must be short, so close() does this
+            handOver.removeOtherOwnKeys();
         }
         Duration held = pause.hold(hold);
         return new CutOver(true, pause.elapsed(), held);
@@ -201,7 +201,7 @@ final class CutOverRun implements AutoCloseable {
                 .orElse(null);
     }
 
-    /** Empty if a pause keeps the writes away. */
+    /** How many writes each primary of the source has run; empty if CLIENT PAUSE blocks all writes anyway. */
     private Map<String, Long> writeCounts() {
         try {
             return pause.pauses() ? Map.of() : WriteCounts.of(copy.source());
@@ -220,7 +220,7 @@ final class CutOverRun implements AutoCloseable {
         }
     }
 
-    /** Does what a short cut-over has put off. */
+    /** Ends the comparison, and removes the own keys that {@link #handOver} has left in the target. */
     @Override
     public void close() {
         try (handOver) {

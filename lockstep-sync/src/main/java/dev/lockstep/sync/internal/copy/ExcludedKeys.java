@@ -13,20 +13,20 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Lets go of the keys that a copy has brought and now excludes. Confined to one thread. */
+/** Releases the keys that a copy has written to the target and now excludes. Confined to one thread. */
 final class ExcludedKeys implements KeyWalk.Step {
     /* They stay in the target: a mistyped pattern must not delete a standby's data. But nothing would ever take the grace off their
      * expiry times, so that happens here. */
 
-    private final Selection now;
+    private final Selection selectionNow;
     private long count;
     private @Nullable DatabaseKey example;
 
-    private ExcludedKeys(Selection now) {
-        this.now = now;
+    private ExcludedKeys(Selection selectionNow) {
+        this.selectionNow = selectionNow;
     }
 
-    /** Gives them their true expiry times, and warns if there are any. */
+    /** Restores their true expiry times, and warns if there are such keys. */
     static void release(TargetNodes primaries, Selection before, CopyContext context)
             throws RetryLaterException, InterruptedException {
         ExcludedKeys keys = new ExcludedKeys(context.selection());
@@ -44,7 +44,7 @@ final class ExcludedKeys implements KeyWalk.Step {
     public void take(ServerConnection node, TargetNode primary, int database, List<byte[]> page)
             throws RetryLaterException, InterruptedException {
         List<byte[]> excluded =
-                page.stream().filter(key -> !now.takes(database, key)).toList();
+                page.stream().filter(key -> !selectionNow.takes(database, key)).toList();
         if (example == null && !excluded.isEmpty()) {
             example = DatabaseKey.of(database, excluded.get(0));
         }

@@ -38,7 +38,7 @@ final class HandOver implements AutoCloseable {
     private final LeaseKeeper keeper;
     private final CopyContext context;
     private @Nullable TargetNodes connected;
-    private boolean forgotten;
+    private boolean recordsMayBeGone;
 
     /** Whether the records are gone, and nobody has tried to remove the other own keys yet. */
     private boolean keysLeft;
@@ -77,21 +77,21 @@ final class HandOver implements AutoCloseable {
     /**
      * Removes the records of the shards. From then on the application may write to the target.
      *
-     * @param lanes the numbers of the records that must be there
+     * @param shardNumbers the numbers of the records that must be there
      * @param proof is asked again if an attempt fails halfway
      * @param checkPause throws if the source may have accepted a write
      */
-    void removeRecords(List<Integer> lanes, Proof proof, Runnable checkPause) throws InterruptedException {
+    void removeRecords(List<Integer> shardNumbers, Proof proof, Runnable checkPause) throws InterruptedException {
         try {
             withRetries(ATTEMPTS, primaries -> {
                 checkPause.run();
                 ReplicaWait replicated = ReplicaWait.by(primaries, context);
-                if (!forgotten) {
-                    checkRemembered(lanes, primaries);
+                if (!recordsMayBeGone) {
+                    checkRecords(shardNumbers, primaries);
                 } else if (!stillHolds(proof)) { // the records, which would show a flush of the target, may be gone
                     throw emptied();
                 }
-                forgotten = true;
+                recordsMayBeGone = true;
                 primaries.records().connection().ask("DEL", context.own().records());
                 replicated.await(context::now);
             });
@@ -120,7 +120,7 @@ final class HandOver implements AutoCloseable {
     }
 
     /** Removes all other own keys. Temporary keys do not outlast their transaction. */
-    void removeTheRest() throws InterruptedException {
+    void removeOtherOwnKeys() throws InterruptedException {
         try {
             unlinkOwnKeys();
         } catch (RetryLaterException e) {
@@ -133,10 +133,10 @@ final class HandOver implements AutoCloseable {
         withRetries(ATTEMPTS, primaries -> {
             ReplicaWait replicated = ReplicaWait.by(primaries, context);
             ServerConnection records = primaries.records().connection();
-            List<CompletableFuture<Reply>> gone = new ArrayList<>();
-            gone.add(records.send(CommandWords.of("UNLINK", context.own().doubts())));
+            List<CompletableFuture<Reply>> replies = new ArrayList<>();
+            replies.add(records.send(CommandWords.of("UNLINK", context.own().doubts())));
             for (int slot = 0; slot < (primaries.isSharded() ? KeySlot.COUNT : 1); slot++) {
-                gone.add(primaries
+                replies.add(primaries
                         .of(slot)
                         .connection()
                         .send(CommandWords.of(
@@ -144,7 +144,7 @@ final class HandOver implements AutoCloseable {
                                 context.own().checkpoints(slot),
                                 context.own().waitMarker(slot))));
             }
-            for (CompletableFuture<Reply> each : gone) {
+            for (CompletableFuture<Reply> each : replies) {
                 records.await(each, CommandWords.of("UNLINK"));
             }
             keeper.stopRenewing(); // or it would take the missing lease for a loss
@@ -174,7 +174,7 @@ final class HandOver implements AutoCloseable {
             try {
                 primaries.check();
                 return primaries;
-            } catch (RetryLaterException e) { // a server may close a connection that rests
+            } catch (RetryLaterException e) { // a server may close an idle connection
                 disconnect();
             }
         }
@@ -183,19 +183,19 @@ final class HandOver implements AutoCloseable {
         return primaries;
     }
 
-    /** Whether the target is the one that was copied to, and has lost nothing since. */
-    private static void checkRemembered(List<Integer> lanes, TargetNodes primaries)
+    /** Checks that the target is the one that was copied to, and has lost nothing since. */
+    private static void checkRecords(List<Integer> shardNumbers, TargetNodes primaries)
             throws RetryLaterException, InterruptedException {
-        Map<Integer, ShardRecord> remembered = new HashMap<>();
-        new TargetStore(primaries).storedRecord().shards().forEach(each -> remembered.put(each.shardNumber(), each));
-        for (int lane : lanes) {
-            ShardRecord record = remembered.get(lane);
+        Map<Integer, ShardRecord> stored = new HashMap<>();
+        new TargetStore(primaries).storedRecord().shards().forEach(each -> stored.put(each.shardNumber(), each));
+        for (int shardNumber : shardNumbers) {
+            ShardRecord record = stored.get(shardNumber);
             if (record == null || record.phase() != ShardRecord.Phase.LIVE) {
                 throw emptied();
             }
             try {
                 if (!new Canaries(primaries, record).check().equals(record)) {
-                    throw emptied(); // of its latest writes
+                    throw emptied(); // a server has lost its latest writes
                 }
             } catch (DivergenceException e) {
                 throw emptied();
@@ -209,7 +209,7 @@ final class HandOver implements AutoCloseable {
                         + " data; expected all that the copy has written there. The source takes writes again; start the copy again");
     }
 
-    /** Removes the own keys that a short cut-over has left until the application could go on. */
+    /** Removes the other own keys, if the cut-over has left them to keep its pause short. */
     @Override
     public void close() {
         try {

@@ -32,7 +32,7 @@ import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A copy from its checks to its end: it opens both sides, takes the target, and starts the copier. Thread-safe. */
+/** A copy from its checks to its end: it opens both sides, takes the target's lease, and starts the copier. Thread-safe. */
 public final class RunningCopy implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(RunningCopy.class);

@@ -30,9 +30,9 @@ final class SentinelTimeoutCheck {
     private final ServerAccess sentinels;
     private final String name;
 
-    private final ArrayDeque<NodeAddress> left = new ArrayDeque<>();
-    private final Set<NodeAddress> met = new HashSet<>();
-    private boolean told;
+    private final ArrayDeque<NodeAddress> toAsk = new ArrayDeque<>();
+    private final Set<NodeAddress> known = new HashSet<>();
+    private boolean anyAnswered;
 
     private SentinelTimeoutCheck(ServerAccess source) {
         this.deployment = source.deployment();
@@ -53,9 +53,9 @@ final class SentinelTimeoutCheck {
     }
 
     private void checkAll() throws InterruptedException {
-        deployment.seeds().forEach(this::meet);
-        while (!left.isEmpty()) {
-            NodeAddress sentinel = left.remove();
+        deployment.seeds().forEach(this::enqueue);
+        while (!toAsk.isEmpty()) {
+            NodeAddress sentinel = toAsk.remove();
             try (ServerConnection probe = sentinels.probe(sentinel)) {
                 check(probe);
             } catch (RetryLaterException e) {
@@ -70,7 +70,7 @@ final class SentinelTimeoutCheck {
                 LOG.warn("Sentinel {} was not asked for its down-after-milliseconds: {}", sentinel, why);
             }
         }
-        if (!told) {
+        if (!anyAnswered) {
             throw new OperatorNeededException(
                     "No sentinel of the source has told after how long it would replace a primary whose"
                             + " writes are paused; expected one that answers SENTINEL MASTER " + name
@@ -78,9 +78,9 @@ final class SentinelTimeoutCheck {
         }
     }
 
-    private void meet(NodeAddress sentinel) {
-        if (met.add(sentinel)) {
-            left.add(sentinel);
+    private void enqueue(NodeAddress sentinel) {
+        if (known.add(sentinel)) {
+            toAsk.add(sentinel);
         }
     }
 
@@ -89,7 +89,7 @@ final class SentinelTimeoutCheck {
         if (millis == null) {
             throw new RetryLaterException("its answer does not say");
         }
-        told = true;
+        anyAnswered = true;
         if (Long.parseLong(millis) < LEAST_MILLIS) {
             throw new OperatorNeededException("Sentinel " + sentinel.node()
                     + " would replace a primary whose writes are paused, since it takes"
@@ -101,7 +101,7 @@ final class SentinelTimeoutCheck {
             String host = other.field("ip").string();
             String port = other.field("port").string();
             if (host != null && !host.isEmpty() && port != null && !port.equals("0")) {
-                meet(deployment.addressTranslation().apply(new NodeAddress(host, Integer.parseInt(port))));
+                enqueue(deployment.addressTranslation().apply(new NodeAddress(host, Integer.parseInt(port))));
             }
         }
     }

@@ -20,8 +20,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Pauses writes at all primaries of a source. A thread of its own renews the pause until it is closed or {@link #hold held}. One
- * thread owns it.
+ * Pauses writes at all primaries of a source. A thread of its own renews the pause until it is closed or {@link #hold held}. Only one
+ * other thread may call it.
  */
 final class SourcePause implements AutoCloseable {
     /* CLIENT PAUSE WRITE blocks writing clients, so every acknowledged write is at or below the offset that is read afterwards. The
@@ -35,9 +35,9 @@ final class SourcePause implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SourcePause.class);
     private static final long PAUSE_MILLIS = 10_000;
     private static final long RENEW_MILLIS = 2_000;
-    private static final Duration PATIENCE = Duration.ofSeconds(3);
+    private static final Duration TIMEOUT = Duration.ofSeconds(3);
     private static final CommandWords UNPAUSE = CommandWords.of("CLIENT", "UNPAUSE");
-    private static final CommandWords STAND = CommandWords.of("INFO", "replication");
+    private static final CommandWords INFO_REPLICATION = CommandWords.of("INFO", "replication");
 
     /** The position of the named shard's primary while its writes are paused. */
     record PausedAt(String shard, NodeAddress node, String history, long offset) {}
@@ -45,7 +45,7 @@ final class SourcePause implements AutoCloseable {
     private static final class Paused {
         final Shard shard;
         final ServerConnection probe;
-        long since;
+        long renewedAt;
 
         Paused(Shard shard, ServerConnection probe) {
             this.shard = shard;
@@ -58,13 +58,13 @@ final class SourcePause implements AutoCloseable {
 
     private final LongSupplier clock;
     private final List<Paused> nodes = new ArrayList<>();
-    private final List<PausedAt> stands = new ArrayList<>();
+    private final List<PausedAt> positionsAtStart = new ArrayList<>();
     private final Thread thread = new Thread(this::renew, "lockstep-pause");
-    private long begun;
-    private volatile long longest = PAUSE_MILLIS;
+    private long begunAt;
+    private volatile long longestMillis = PAUSE_MILLIS;
     private boolean pausing;
     private boolean held;
-    private volatile @Nullable String broken;
+    private volatile @Nullable String whyBroken;
 
     /**
      * @param pauses false if the user has stopped the writes; it then only watches that the primaries stay the same
@@ -97,7 +97,7 @@ final class SourcePause implements AutoCloseable {
         nodes.clear();
         try {
             for (Shard shard : source.shardsWithSlots()) {
-                nodes.add(new Paused(shard, source.probe(Shards.primary(shard).address(), PATIENCE)));
+                nodes.add(new Paused(shard, source.probe(Shards.primary(shard).address(), TIMEOUT)));
             }
         } catch (RetryLaterException e) {
             throw notPaused(e);
@@ -113,15 +113,15 @@ final class SourcePause implements AutoCloseable {
         pausing = pauses;
         try {
             synchronized (this) {
-                begun = clock.getAsLong();
+                begunAt = clock.getAsLong();
                 pauseAll(PAUSE_MILLIS);
                 thread.start();
-                stands.addAll(stands());
+                positionsAtStart.addAll(askPositions());
             }
         } catch (RetryLaterException e) {
             throw notPaused(e);
         }
-        return List.copyOf(stands);
+        return List.copyOf(positionsAtStart);
     }
 
     private static OperatorNeededException notPaused(RetryLaterException why) {
@@ -154,18 +154,18 @@ final class SourcePause implements AutoCloseable {
                         && shard.primary().address().equals(paused.probe.node()));
     }
 
-    /** Pauses the primaries, or renews the pause. A shorter time does not end a longer one. */
+    /** Pauses the primaries, or renews the pause. A server never shortens a pause that is running. */
     private void pauseAll(long millis) throws RetryLaterException, InterruptedException {
         if (!pauses) {
             return;
         }
-        longest = Math.max(longest, millis);
+        longestMillis = Math.max(longestMillis, millis);
         long now = clock.getAsLong();
         CommandWords command = CommandWords.of("CLIENT", "PAUSE", Long.toString(millis), "WRITE");
-        List<CompletableFuture<Reply>> asked = sendAll(command);
+        List<CompletableFuture<Reply>> replies = sendAll(command);
         for (int i = 0; i < nodes.size(); i++) {
             Paused paused = nodes.get(i);
-            Reply reply = paused.probe.awaitOrError(asked.get(i), command);
+            Reply reply = paused.probe.awaitOrError(replies.get(i), command);
             if (!(reply instanceof Reply.Status)) {
                 String why = reply instanceof Reply.Failure failure ? failure.text() : String.valueOf(reply);
                 throw new OperatorNeededException(
@@ -173,25 +173,27 @@ final class SourcePause implements AutoCloseable {
                                 + ". Grant its user +client|pause and +client|unpause; a server before 6.2 cannot pause writes only."
                                 + " If the source cannot pause, stop the application's writes, and add --writes-stopped");
             }
-            if (paused.since != 0 && clock.getAsLong() - paused.since >= PAUSE_MILLIS * 1_000_000) {
+            if (paused.renewedAt != 0 && clock.getAsLong() - paused.renewedAt >= PAUSE_MILLIS * 1_000_000) {
                 throw new RetryLaterException(paused.probe.node() + " did not get the renewal of its pause in time");
             }
-            paused.since = now;
+            paused.renewedAt = now;
         }
     }
 
-    private List<PausedAt> stands() throws RetryLaterException, InterruptedException {
-        List<CompletableFuture<Reply>> asked = sendAll(STAND);
-        List<PausedAt> told = new ArrayList<>();
+    private List<PausedAt> askPositions() throws RetryLaterException, InterruptedException {
+        List<CompletableFuture<Reply>> replies = sendAll(INFO_REPLICATION);
+        List<PausedAt> positions = new ArrayList<>();
         for (int i = 0; i < nodes.size(); i++) {
             Paused paused = nodes.get(i);
-            Position position = paused.probe.awaitOrError(asked.get(i), STAND).primaryPosition();
+            Position position =
+                    paused.probe.awaitOrError(replies.get(i), INFO_REPLICATION).primaryPosition();
             if (position == null) {
                 throw new RetryLaterException(paused.probe.node() + " is no longer a primary");
             }
-            told.add(new PausedAt(paused.shard.name(), paused.probe.node(), position.history(), position.offset()));
+            positions.add(
+                    new PausedAt(paused.shard.name(), paused.probe.node(), position.history(), position.offset()));
         }
-        return told;
+        return positions;
     }
 
     private List<CompletableFuture<Reply>> sendAll(CommandWords command) {
@@ -202,21 +204,21 @@ final class SourcePause implements AutoCloseable {
         try {
             while (true) {
                 Thread.sleep(RENEW_MILLIS);
-                goOn(PAUSE_MILLIS);
+                renewAndCheck(PAUSE_MILLIS);
             }
         } catch (RetryLaterException | RuntimeException e) {
-            broken = String.valueOf(e.getMessage());
+            whyBroken = String.valueOf(e.getMessage());
         } catch (InterruptedException e) {
             // the pause is closed or held
         }
     }
 
-    private synchronized List<PausedAt> goOn(long millis) throws RetryLaterException, InterruptedException {
+    private synchronized List<PausedAt> renewAndCheck(long millis) throws RetryLaterException, InterruptedException {
         pauseAll(millis);
-        List<PausedAt> told = stands();
+        List<PausedAt> positions = askPositions();
         for (int i = 0; i < nodes.size(); i++) {
-            if (!told.get(i).history().equals(stands.get(i).history())) {
-                throw new RetryLaterException(told.get(i).node() + " has begun another history");
+            if (!positions.get(i).history().equals(positionsAtStart.get(i).history())) {
+                throw new RetryLaterException(positions.get(i).node() + " has begun another history");
             }
         }
         List<Shard> owners = source.shardsWithSlots();
@@ -228,12 +230,12 @@ final class SourcePause implements AutoCloseable {
                 throw new RetryLaterException(paused.probe.node() + " is not the primary of its slots any more");
             }
         }
-        return told;
+        return positions;
     }
 
     /** @throws OperatorNeededException if the source may have accepted a write since the pause began */
     void check() {
-        String why = broken;
+        String why = whyBroken;
         if (why != null) {
             throw calledOff(why);
         }
@@ -250,15 +252,15 @@ final class SourcePause implements AutoCloseable {
      * @return their positions, which advance even in a pause, by the pings to their replicas
      */
     List<PausedAt> checkNow() throws InterruptedException {
-        return renewed(PAUSE_MILLIS);
+        return renewOrCallOff(PAUSE_MILLIS);
     }
 
-    private List<PausedAt> renewed(long millis) throws InterruptedException {
+    private List<PausedAt> renewOrCallOff(long millis) throws InterruptedException {
         check();
         try {
-            return goOn(millis);
+            return renewAndCheck(millis);
         } catch (RetryLaterException e) {
-            broken = e.getMessage();
+            whyBroken = e.getMessage();
             throw calledOff(String.valueOf(e.getMessage()));
         }
     }
@@ -271,13 +273,13 @@ final class SourcePause implements AutoCloseable {
     Duration hold(Duration time) throws InterruptedException {
         long millis = Math.max(PAUSE_MILLIS, time.toMillis()); // a server does not shorten a pause
         stopRenewing();
-        renewed(millis);
+        renewOrCallOff(millis);
         held = true;
         return Duration.ofMillis(pauses ? millis : 0);
     }
 
     Duration elapsed() {
-        return Duration.ofNanos(clock.getAsLong() - begun);
+        return Duration.ofNanos(clock.getAsLong() - begunAt);
     }
 
     private void stopRenewing() throws InterruptedException {
@@ -306,12 +308,12 @@ final class SourcePause implements AutoCloseable {
     /** Returns whether the thread was interrupted meanwhile. */
     private boolean unpause() {
         boolean interrupted = false;
-        List<CompletableFuture<Reply>> asked = sendAll(UNPAUSE);
+        List<CompletableFuture<Reply>> replies = sendAll(UNPAUSE);
         for (int i = 0; i < nodes.size(); i++) {
             ServerConnection probe = nodes.get(i).probe;
             try {
                 try {
-                    probe.awaitOrError(asked.get(i), UNPAUSE);
+                    probe.awaitOrError(replies.get(i), UNPAUSE);
                 } catch (RetryLaterException e) {
                     unpauseByNewLink(probe.node());
                 }
@@ -323,10 +325,10 @@ final class SourcePause implements AutoCloseable {
     }
 
     private void unpauseByNewLink(NodeAddress node) throws InterruptedException {
-        try (ServerConnection probe = source.probe(node, PATIENCE)) {
+        try (ServerConnection probe = source.probe(node, TIMEOUT)) {
             probe.askOrError(UNPAUSE);
         } catch (RetryLaterException e) {
-            LOG.info("{} takes writes again by itself, in {} s at the most", node, longest / 1_000);
+            LOG.info("{} takes writes again by itself, in {} s at the most", node, longestMillis / 1_000);
         }
     }
 }

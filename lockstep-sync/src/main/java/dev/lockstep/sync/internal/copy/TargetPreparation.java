@@ -21,10 +21,11 @@ import org.slf4j.LoggerFactory;
 
 /** Prepares a target for a copy, and protects the data that it already has. Confined to one thread. */
 final class TargetPreparation {
-    /* A copy is new if the target has no record of one, which holds only until the selection is recorded. So a
-     * process that was killed while it flushed the target flushes it again, when there is nothing to lose, and a copy
-     * that resumes keeps its data. The flush reaches the replicas before the record is written. Otherwise a failover
-     * could bring back keys that nothing would remove. */
+    /* A copy counts as new until the target has a record of it. So if a process is killed while it flushes the target, the next one
+     * flushes it again, when there is nothing to lose. A copy that resumes keeps its data.
+     *
+     * The flush reaches the replicas before the record is written. Otherwise a failover could bring back keys that nothing would
+     * remove. */
 
     private static final Logger LOG = LoggerFactory.getLogger(TargetPreparation.class);
 
@@ -41,35 +42,36 @@ final class TargetPreparation {
     }
 
     /**
-     * @param remembered the target's record when the lease was taken
+     * @param stored the target's record when the lease was taken
      * @return the record from which the copy resumes
      * @throws SyncException if the copy must not begin
      */
-    CopyRecord prepare(CopyRecord remembered) throws InterruptedException {
-        boolean isAnother = remembered.isBegun() && !source.isSourceOf(remembered);
-        if (remembered.isBegun() && remembered.source() == null && !remembered.continues(source.histories())) {
+    CopyRecord prepare(CopyRecord stored) throws InterruptedException {
+        boolean isOtherSource = stored.isBegun() && !source.isSourceOf(stored);
+        if (stored.isBegun() && stored.source() == null && !stored.continues(source.histories())) {
             LOG.info("The target does not say where its copy comes from; this source is taken for the same one");
         }
-        if (remembered.isBegun() && !isAnother) {
-            checkSame(remembered.selection());
-            if (source.identity().equals(remembered.source())
-                    && !excludesMore(remembered)
+        if (stored.isBegun() && !isOtherSource) {
+            checkSelection(stored.selection());
+            if (source.identity().equals(stored.source())
+                    && !excludesMore(stored)
                     && !context.own().isNamed()) {
-                return remembered;
+                return stored;
             }
         }
         try (TargetNodes primaries = context.connect()) {
             TargetStore store = new TargetStore(primaries);
             CopyRegister register = context.ownership().register();
-            if (remembered.isBegun() && !isAnother) {
-                releaseExcluded(primaries, remembered);
+            if (stored.isBegun() && !isOtherSource) {
+                releaseExcluded(primaries, stored);
                 register.join(store.records());
                 store.write(context.selection(), source.identity());
-                return remembered;
+                return stored;
             }
-            if (isAnother && new LossGuard(context, store, LossGuard.ALL_SHARDS).checkOtherSource(source.asTyped())) {
-                checkSame(remembered.selection());
-                releaseExcluded(primaries, remembered);
+            if (isOtherSource
+                    && new LossGuard(context, store, LossGuard.ALL_SHARDS).checkOtherSource(source.asTyped())) {
+                checkSelection(stored.selection());
+                releaseExcluded(primaries, stored);
                 register.join(store.records());
                 store.forgetAll();
                 store.write(context.selection(), source.identity());
@@ -77,7 +79,7 @@ final class TargetPreparation {
             }
             ExistingKeys existing = new ExistingKeys(primaries, context);
             if (options.existing == Existing.FAIL) {
-                existing.requireNone(isAnother ? "a copy from another source has" : "no copy has", "");
+                existing.requireNone(isOtherSource ? "a copy from another source has" : "no copy has", "");
             }
             register.join(store.records());
             if (options.existing == Existing.REPLACE) {
@@ -89,10 +91,10 @@ final class TargetPreparation {
                 existing.warnOfWipe();
                 existing.wipe();
             }
-            if (isAnother) {
+            if (isOtherSource) {
                 LOG.warn(
                         "The target holds a copy of another source ({}); now it gets one of {}",
-                        remembered.source(),
+                        stored.source(),
                         source.identity());
                 store.forgetCopy();
             }
@@ -115,22 +117,22 @@ final class TargetPreparation {
         }
     }
 
-    /** Call it once {@link #checkSame} has passed. */
-    private boolean excludesMore(CopyRecord remembered) {
-        return !CopyRecord.parseSelection(remembered.selection())
+    /** Whether the selection has changed. Once {@link #checkSelection} has passed, that can only mean more exclusions. */
+    private boolean excludesMore(CopyRecord stored) {
+        return !CopyRecord.parseSelection(stored.selection())
                 .toString()
                 .equals(context.selection().toString());
     }
 
-    private void releaseExcluded(TargetNodes primaries, CopyRecord remembered)
+    private void releaseExcluded(TargetNodes primaries, CopyRecord stored)
             throws RetryLaterException, InterruptedException {
-        if (excludesMore(remembered)) {
-            ExcludedKeys.release(primaries, CopyRecord.parseSelection(remembered.selection()), context);
+        if (excludesMore(stored)) {
+            ExcludedKeys.release(primaries, CopyRecord.parseSelection(stored.selection()), context);
         }
     }
 
     /** @throws SyncException unless the selection is the recorded one, or only excludes more */
-    private void checkSame(@Nullable String recorded) {
+    private void checkSelection(@Nullable String recorded) {
         Preflight.Finding objection = SelectionCheck.objection(recorded, context.selection());
         if (objection != null) {
             throw new SyncException(objection.toString());

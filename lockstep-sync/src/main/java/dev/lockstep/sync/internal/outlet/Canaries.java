@@ -25,7 +25,7 @@ public final class Canaries {
 
     static final int EVERY = 64;
     private static final String LOST = "the target was emptied, or a server of it has come back without its data";
-    private static final long LOOK_EVERY = TimeUnit.SECONDS.toNanos(1);
+    private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final TargetNodes primaries;
     private final ShardRecord record;
@@ -46,11 +46,11 @@ public final class Canaries {
     }
 
     /** Writes the latest record beside each canary. */
-    void remember(ShardRecord latest) throws RetryLaterException, InterruptedException {
-        await(send("HSET", beside(), latest.toString()));
+    void writeRecord(ShardRecord latest) throws RetryLaterException, InterruptedException {
+        await(send("HSET", recordField(), latest.toString()));
     }
 
-    private String beside() {
+    private String recordField() {
         return field + ":record";
     }
 
@@ -62,28 +62,28 @@ public final class Canaries {
      */
     public ShardRecord check() throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> replies = send("HGET", field);
-        List<CompletableFuture<Reply>> besides = send("HGET", beside());
+        List<CompletableFuture<Reply>> storedRecords = send("HGET", recordField());
         await(replies);
-        judge(replies);
+        requireAll(replies);
         ShardRecord earliest = record;
-        for (Reply told : await(besides)) {
-            String text = told.string();
+        for (Reply reply : await(storedRecords)) {
+            String text = reply.string();
             if (text == null) {
                 throw new DivergenceException(LOST);
             }
             earliest = ShardRecord.parse(record.shardNumber(), text, primaries.own())
-                    .until(earliest);
+                    .earliestWith(earliest);
         }
         return earliest;
     }
 
     /** Checks once a second, without waiting, and throws {@link DivergenceException} if a canary was missing. */
     void poll(long now) {
-        if (asked.isEmpty() && now - askedAt >= LOOK_EVERY) {
+        if (asked.isEmpty() && now - askedAt >= POLL_NANOS) {
             askedAt = now;
             asked.addAll(send("HGET", field));
         } else if (!asked.isEmpty() && asked.stream().allMatch(CompletableFuture::isDone)) {
-            judge(asked);
+            requireAll(asked);
             asked.clear();
         }
     }
@@ -101,21 +101,21 @@ public final class Canaries {
 
     private List<Reply> await(List<CompletableFuture<Reply>> replies) throws RetryLaterException, InterruptedException {
         ServerConnection any = primaries.records().connection();
-        List<Reply> told = new ArrayList<>();
+        List<Reply> results = new ArrayList<>();
         for (CompletableFuture<Reply> reply : replies) {
-            told.add(any.await(reply, CommandWords.of("HGET")));
+            results.add(any.await(reply, CommandWords.of("HGET")));
         }
-        return told;
+        return results;
     }
 
     /** An error reply proves nothing, and is ignored. */
-    private void judge(List<CompletableFuture<Reply>> replies) {
+    private void requireAll(List<CompletableFuture<Reply>> replies) {
         for (CompletableFuture<Reply> reply : replies) {
             if (reply.isCompletedExceptionally() || reply.join() instanceof Reply.Failure) {
                 continue;
             }
-            byte[] seen = reply.join().bytes();
-            if (seen == null || !value.equals(new String(seen, StandardCharsets.US_ASCII))) {
+            byte[] found = reply.join().bytes();
+            if (found == null || !value.equals(new String(found, StandardCharsets.US_ASCII))) {
                 throw new DivergenceException(LOST);
             }
         }

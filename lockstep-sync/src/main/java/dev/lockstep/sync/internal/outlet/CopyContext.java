@@ -63,7 +63,7 @@ public final class CopyContext {
         return options;
     }
 
-    void learnt(TargetFacts found) {
+    void setFacts(TargetFacts found) {
         facts = found;
     }
 
@@ -72,12 +72,12 @@ public final class CopyContext {
         return TargetNodes.open(this);
     }
 
-    /** Connects to the node that keeps the target's records, before anybody owns it. */
+    /** Connects to the node that keeps the target's records, which needs no lease. */
     TargetNode connectToRecords() throws RetryLaterException, InterruptedException {
         return TargetNodes.open(new TargetTopology(target).owners().get(0), this);
     }
 
-    /** A further connection to a node, for questions that spoil it. */
+    /** A further connection to a node, for commands that leave a connection unfit for the copy's writes. */
     public TargetNode connectExtra(TargetNode primary) throws RetryLaterException, InterruptedException {
         return TargetNodes.open(primary.node(), this);
     }
@@ -154,8 +154,8 @@ public final class CopyContext {
         return liveOnce.contains(shardNumber);
     }
 
-    void noteLive(int lane) {
-        liveOnce.add(lane);
+    void noteLive(int shardNumber) {
+        liveOnce.add(shardNumber);
     }
 
     public Consumer<String> leftOut() {

@@ -6,14 +6,15 @@ import org.jspecify.annotations.Nullable;
 
 /** Keeps facts about a copy in the target, where older releases do not look. Confined to one thread. */
 public final class CopyNotes {
-    /* They are in the hash of slot 0. Every release reads that only by the names of its fields, and removes it at a cut-over. */
+    /* They are fields of the checkpoints' hash of slot 0. Every release reads only the fields of that hash that it knows, and removes
+     * the hash at a cut-over. */
 
     public enum Note {
-        /** Of a shard: it has been live, when its primary had this run id. */
+        /** For each shard: its primary's run id when the shard's copy was last live. */
         LIVE(true),
-        /** Of a shard: how many keys each server of the target had evicted when its full copy began. */
+        /** For each shard: how many keys each server of the target had evicted when its full copy began. */
         EVICTED(true),
-        /** How the user had named the source when a shard was live. */
+        /** The addresses that the user had given for the source when a shard was last live. */
         SOURCE(false),
         /** The number and the server of a shard that has lost its data, until the user accepts that or the shard is live. */
         LOST(false);
@@ -27,7 +28,7 @@ public final class CopyNotes {
 
     private final ServerConnection records;
     private final String key;
-    private final int lane;
+    private final int shardNumber;
 
     /** For the notes of the whole copy. */
     public CopyNotes(TargetStore store) {
@@ -35,10 +36,10 @@ public final class CopyNotes {
     }
 
     /** For the notes of the whole copy and of one source shard. */
-    public CopyNotes(TargetStore store, int lane) {
+    public CopyNotes(TargetStore store, int shardNumber) {
         this.records = store.records();
         this.key = store.own().checkpoints(0);
-        this.lane = lane;
+        this.shardNumber = shardNumber;
     }
 
     public @Nullable String read(Note note) throws RetryLaterException, InterruptedException {
@@ -54,6 +55,6 @@ public final class CopyNotes {
     }
 
     private String field(Note note) {
-        return note.ofShard ? TargetStore.field(lane) + ":" + note : note.name();
+        return note.ofShard ? TargetStore.field(shardNumber) + ":" + note : note.name();
     }
 }

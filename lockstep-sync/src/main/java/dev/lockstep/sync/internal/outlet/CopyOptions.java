@@ -37,7 +37,7 @@ public final class CopyOptions implements Cloneable {
     public Set<Loss> losses = Set.of();
     public String psyncCommand = "PSYNC";
 
-    /** The pause before a slow round checks the feeds of a copy key by key. Only tests shorten it. */
+    /** How often a copy key by key scans all keys to check the source's notifications. Only tests shorten it. */
     public Duration checkEvery = Duration.ofMinutes(1);
 
     /** A changed copy of these options. */

@@ -47,7 +47,7 @@ public record CopyRecord(
         return recorded == null ? Selection.ALL : Selection.parse(recorded);
     }
 
-    /** Whether one of these histories is that of a source shard. */
+    /** Whether the record of some shard has one of these replication ids. */
     public boolean continues(Set<String> histories) {
         return shards.stream().anyMatch(shard -> histories.contains(shard.history()));
     }
@@ -57,13 +57,13 @@ public record CopyRecord(
      *
      * @throws OperatorNeededException if it is of a later format, or cannot be read
      */
-    public static CopyRecord of(Reply told, OwnKeys own) {
+    public static CopyRecord of(Reply reply, OwnKeys own) {
         List<ShardRecord> shards = new ArrayList<>();
         String selection = null;
         DeploymentIdentity source = null;
         int format = 1;
         boolean begun = false;
-        for (Map.Entry<String, Reply> stored : told.fields().entrySet()) {
+        for (Map.Entry<String, Reply> stored : reply.fields().entrySet()) {
             String field = stored.getKey();
             String value = String.valueOf(stored.getValue().string());
             try {

@@ -121,7 +121,7 @@ public final class CopyRegister {
     }
 
     /**
-     * Enters a named copy, or changes its entry. A copy without a name only checks that it is alone. Call it with the lease.
+     * Adds a named copy to the list, or changes its entry. A copy without a name only checks that it is alone. Call it with the lease.
      *
      * @param node the owner of slot 0
      * @throws OperatorNeededException if another copy is in the way
@@ -132,7 +132,7 @@ public final class CopyRegister {
             check(listed);
             return;
         }
-        // An entry that stands needs no check: each later copy was checked against it.
+        // An entry that is there already needs no check: each later copy was checked against it.
         for (int attempt = 0; !entry.equals(listed.entries().get(own().name())); attempt++) {
             if (attempt == ATTEMPTS) {
                 throw new RetryLaterException("other processes kept changing the target's list of copies");

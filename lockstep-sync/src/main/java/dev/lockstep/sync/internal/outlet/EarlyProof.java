@@ -10,11 +10,11 @@ public interface EarlyProof {
     /**
      * Begins to note which keys change on either side.
      *
-     * @param told receives a line for the user at each step
+     * @param steps receives a line for the user at each step
      * @return null if the target does not report its changes; the caller must then compare everything in the pause
      */
     @Nullable
-    Comparison begin(TouchedKeys touched, ServerAccess target, Consumer<String> told) throws InterruptedException;
+    Comparison begin(TouchedKeys touched, ServerAccess target, Consumer<String> steps) throws InterruptedException;
 
     /** One attempt. The caller calls its methods in their order, on one thread. */
     interface Comparison extends AutoCloseable {

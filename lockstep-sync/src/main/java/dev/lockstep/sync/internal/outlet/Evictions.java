@@ -15,10 +15,10 @@ import java.util.stream.Collectors;
 
 /** Notices when a server of the target evicts keys, which no reply to a write shows. Confined to one thread. */
 public final class Evictions {
-    /* A server counts evictions since it started. The counts at the start of the full copy are noted in the target by run id, so
-     * evictions are also noticed that happened while the copy was stopped. A server that is not noted counts from 0. */
+    /* A server counts its evictions from its start. The target stores each server's count at the start of the full copy, by run id. So
+     * the copy also notices evictions that happened while it was stopped. A server without a stored count begins at 0. */
 
-    private static final long LOOK_EVERY = TimeUnit.SECONDS.toNanos(1);
+    private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final CommandWords INFO = CommandWords.of("INFO");
     private static final String COUNT = "evicted_keys";
 
@@ -70,13 +70,13 @@ public final class Evictions {
             int equals = server.indexOf('=');
             before.put(server.substring(0, equals), Long.parseLong(server.substring(equals + 1)));
         }
-        primaries.facts().forEach(this::judge);
+        primaries.facts().forEach(this::requireNone);
         watching = true;
     }
 
     /** As {@link #check}, once a second, without waiting. */
     public void poll(long now) {
-        if (watching && asked.isEmpty() && now - askedAt >= LOOK_EVERY) {
+        if (watching && asked.isEmpty() && now - askedAt >= POLL_NANOS) {
             askedAt = now;
             primaries
                     .all()
@@ -84,14 +84,14 @@ public final class Evictions {
         } else if (!asked.isEmpty() && asked.values().stream().allMatch(CompletableFuture::isDone)) {
             asked.forEach((primary, reply) -> {
                 if (!reply.isCompletedExceptionally()) {
-                    judge(ServerFacts.of(primary.node(), reply.join(), Map.of()));
+                    requireNone(ServerFacts.of(primary.node(), reply.join(), Map.of()));
                 }
             });
             asked.clear();
         }
     }
 
-    private void judge(ServerFacts server) {
+    private void requireNone(ServerFacts server) {
         long now = server.number(COUNT);
         long then = before.getOrDefault(server.text("run_id"), 0L);
         long evicted = now < then ? now : now - then; // CONFIG RESETSTAT begins again at 0

@@ -31,7 +31,7 @@ public final class ExistingKeys {
         this.context = context;
     }
 
-    /** How many there are at least. */
+    /** A lower bound of the number of selected keys. */
     public long roughCount() throws RetryLaterException, InterruptedException {
         return count(MOST_PAGES).keys;
     }
@@ -41,7 +41,7 @@ public final class ExistingKeys {
         KeyWalk walk = new KeyWalk(
                 primaries, new KeyWalk.Scope(SlotSets.all(), context.selection(), -1), KeyWalk.Wanted.ALL, counted);
         for (int page = 0; page < mostPages && counted.keys < MOST_COUNTED && walk.page(); page++) {
-            // counted adds up the pages
+            // each page adds to the count
         }
         return counted;
     }
@@ -51,7 +51,7 @@ public final class ExistingKeys {
     }
 
     /**
-     * @param who the words before "brought them"
+     * @param who the subject of "brought them" in the message, such as "no copy has"
      * @param more further advice
      */
     public void requireNone(String who, String more) throws RetryLaterException, InterruptedException {
@@ -113,7 +113,7 @@ public final class ExistingKeys {
             }
             howMany = String.format(Locale.ROOT, "%,d", outside[0]);
         } catch (RetryLaterException | OperatorNeededException e) {
-            howMany = "all"; // a flush needs no scan
+            howMany = "all"; // the flush works even if a scan does not
         }
         context.leftOut()
                 .accept("--existing wipe also removes " + howMany

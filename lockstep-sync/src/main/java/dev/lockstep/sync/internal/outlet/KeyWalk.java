@@ -44,7 +44,7 @@ public final class KeyWalk {
     /**
      * The keys to scan.
      *
-     * @param slots that the keys have at the source, even if that is not a cluster
+     * @param slots the slots of the keys' names at the source, even if that is not a cluster
      * @param only the only database; -1 for all
      */
     public record Scope(BitSet slots, Selection selection, int only) {
@@ -118,7 +118,7 @@ public final class KeyWalk {
         ScanPage page = node.scan(place.database(), cursor);
         cursor = page.cursor();
         List<byte[]> keys = new ArrayList<>(page.keys());
-        keys.removeIf(key -> !isChosen(key, place.database()));
+        keys.removeIf(key -> !isSelected(key, place.database()));
         node.enter(place.database());
         step.take(node, place.primary(), place.database(), keys);
         node.leave(place.database());
@@ -127,7 +127,7 @@ public final class KeyWalk {
         }
     }
 
-    private boolean isChosen(byte[] key, int database) {
+    private boolean isSelected(byte[] key, int database) {
         // A copy that shares the target may be building a large value in any database.
         return !((database == 0 || primaries.own().isNamed()) && OwnKeys.has(ByteBuffer.wrap(key)))
                 && scope.has(database, key);
@@ -140,13 +140,13 @@ public final class KeyWalk {
         }
         ServerConnection node = primary.connection();
         // The lease may expire at any time, so one transaction counts the keys and checks the lease.
-        List<Reply> told = primaries.owns(primary, 0)
+        List<Reply> replies = primaries.owns(primary, 0)
                 ? node.together(
                         KEYSPACE, CommandWords.of("PTTL", primaries.own().owner()))
                 : List.of(node.ask(KEYSPACE));
-        boolean leased = told.size() > 1 && told.get(1) instanceof Reply.Count time && time.value() >= 0;
+        boolean leased = replies.size() > 1 && replies.get(1) instanceof Reply.Count time && time.value() >= 0;
         List<Integer> found = new ArrayList<>();
-        for (Keyspace line : Keyspace.of(told.get(0).info())) {
+        for (Keyspace line : Keyspace.of(replies.get(0).info())) {
             long expiring = line.expires() - (leased && line.database() == 0 ? 1 : 0);
             if (wanted == Wanted.ALL || expiring > 0) {
                 found.add(line.database());

@@ -21,7 +21,7 @@ public final class LeaseKeeper implements AutoCloseable {
 
     private LeaseKeeper(CopyContext context) {
         this.context = context;
-        this.thread = new Thread(this::keep, "lockstep-keeper");
+        this.thread = new Thread(this::renewUntilStopped, "lockstep-keeper");
         thread.setDaemon(true);
     }
 
@@ -48,7 +48,7 @@ public final class LeaseKeeper implements AutoCloseable {
         if (own == null) {
             throw new RetryLaterException("what was written there is gone again");
         }
-        context.learnt(TargetFacts.ask(node, context.target().isSharded(), own));
+        context.setFacts(TargetFacts.ask(node, context.target().isSharded(), own));
         context.ownership().register().forgetIfDropped(node);
         storedRecord = TargetStore.storedRecord(node, context.own());
     }
@@ -74,7 +74,7 @@ public final class LeaseKeeper implements AutoCloseable {
         return storedRecord;
     }
 
-    private void keep() {
+    private void renewUntilStopped() {
         while (!Thread.currentThread().isInterrupted()) {
             try {
                 Thread.sleep(RENEW_MILLIS);
@@ -91,7 +91,7 @@ public final class LeaseKeeper implements AutoCloseable {
         }
     }
 
-    /** @throws RuntimeException if the target is not this process's any more */
+    /** @throws RuntimeException if this process has lost the lease */
     public void throwFailure() {
         RuntimeException why = failure;
         if (why != null) {

@@ -24,15 +24,15 @@ public final class Libraries {
     private static final Logger LOG = LoggerFactory.getLogger(Libraries.class);
     private static final Pattern NAME = Pattern.compile("\\A#!\\S+[^\\n]*?[ \\t]name=(\\S+)", Pattern.CASE_INSENSITIVE);
 
-    private final Map<Integer, Set<String>> byLane = new HashMap<>();
-    private Set<Integer> lanes = Set.of();
+    private final Map<Integer, Set<String>> byShard = new HashMap<>();
+    private Set<Integer> shardNumbers = Set.of();
     private boolean changed;
 
     /** The source shards that are copied from now on. */
     public synchronized void expect(Set<Integer> numbers) {
-        byLane.clear();
+        byShard.clear();
         changed = false;
-        lanes = Set.copyOf(numbers);
+        shardNumbers = Set.copyOf(numbers);
     }
 
     /** The name in a library's first line; null if there is none. */
@@ -51,7 +51,7 @@ public final class Libraries {
      *
      * @param names contains null if a name is unknown
      */
-    public synchronized void copied(int lane, Set<@Nullable String> names, Iterable<ServerConnection> nodes)
+    public synchronized void copied(int shardNumber, Set<@Nullable String> names, Iterable<ServerConnection> nodes)
             throws RetryLaterException, InterruptedException {
         Set<String> known = new HashSet<>();
         for (String name : names) {
@@ -61,12 +61,12 @@ public final class Libraries {
             }
             known.add(name);
         }
-        byLane.put(lane, known);
-        if (changed || !byLane.keySet().containsAll(lanes)) {
+        byShard.put(shardNumber, known);
+        if (changed || !byShard.keySet().containsAll(shardNumbers)) {
             return;
         }
         Set<String> wanted = new HashSet<>();
-        byLane.values().forEach(wanted::addAll);
+        byShard.values().forEach(wanted::addAll);
         for (ServerConnection node : nodes) {
             for (String name : of(node)) {
                 if (!wanted.contains(name)) {

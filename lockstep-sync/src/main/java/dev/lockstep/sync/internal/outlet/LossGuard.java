@@ -18,10 +18,10 @@ public final class LossGuard {
 
     /* Both ways of copying keep the same notes, so the guard holds when the way changes. */
 
-    /** The number of a copy that has all shards. */
+    /** The shard number that a copy key by key passes, since its one thread copies all shards. */
     public static final int ALL_SHARDS = 0;
 
-    /** A source shard that the target has not followed to its present state. */
+    /** A source shard that may have lost its data, because the copy has not seen all its changes. */
     public interface Suspect {
 
         /** How many keys of the shard the target has, and how many of them the source lacks. */
@@ -47,7 +47,7 @@ public final class LossGuard {
     /**
      * Notes that the copy is live: from now on the target holds something to lose.
      *
-     * @param runIds of the source's primaries, by the numbers of their shards
+     * @param runIds the run ids of the source's primaries, by the numbers of their shards
      */
     public void arm(Deployment source, Map<Integer, String> runIds) throws RetryLaterException, InterruptedException {
         for (Map.Entry<Integer, String> shard : runIds.entrySet()) {
@@ -102,7 +102,7 @@ public final class LossGuard {
     }
 
     /**
-     * Must precede the first write that follows the suspect.
+     * Call it before any of the suspect's data is written to the target.
      *
      * @param cameBack how the source has come back, as words for the message
      * @throws SourceLostDataException if it lacks more than half of the target's keys, or did at an earlier check

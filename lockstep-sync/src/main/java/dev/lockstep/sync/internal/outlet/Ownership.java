@@ -28,7 +28,7 @@ public final class Ownership {
      * finds that name, or the old owner's check comes after the takeover and fails.
      *
      * The owner renews the lease while it runs. The lease is in slot 0 of the target, where a failover may lose the latest renewal
-     * or the latest owner. An owner that was lost finds another name there, or a later epoch, and stops.
+     * or the latest owner. An owner whose lease was lost finds another name there, or a later epoch, and stops.
      *
      * If the epoch is gone too, the target was emptied. A former owner may then take the lease again; of two only one succeeds. But
      * the deployment may also lead to another server than before, whose data must not be removed. So such a server must be empty,
@@ -36,18 +36,18 @@ public final class Ownership {
 
     private static final String NAME = "lockstep-sync-";
     private static final long LEASE_MILLIS = 10_000;
-    private static final long LOOK_AGAIN_NANOS = 200_000_000;
+    private static final long POLL_NANOS = 200_000_000;
 
     private final String owner;
     private final String run;
     private final OwnKeys own;
     private final CopyRegister register;
     private volatile long epoch;
-    private volatile String server = "";
+    private volatile String serverRunId = "";
     /** Why this process lost the target; null if it has not. */
     private volatile @Nullable String lost;
 
-    /** For one run of a copy in this process. */
+    /** Each run of a copy in this process has an instance of its own. */
     Ownership(CopyRegister register) {
         this.register = register;
         this.own = register.own();
@@ -95,19 +95,19 @@ public final class Ownership {
                         + ". Stop that one first");
             }
             left = now;
-            LockSupport.parkNanos(LOOK_AGAIN_NANOS);
+            LockSupport.parkNanos(POLL_NANOS);
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
         }
         epoch = node.ask("INCR", own.epoch()).number(0);
-        server = serverRun(node);
+        serverRunId = runId(node);
     }
 
     /** Renews the lease. Call it every second or two. */
     void renew(ServerConnection node) throws RetryLaterException, InterruptedException {
         String now = node.ask("GET", own.owner()).string();
-        if (now == null && mayReturn(node)) {
+        if (now == null && mayRetake(node)) {
             register.confirm(node, true); // before any other key, so that a sibling recognises the server
             node.ask("SET", own.owner(), owner, "NX", "PX", Long.toString(LEASE_MILLIS));
             now = node.ask("GET", own.owner()).string();
@@ -129,29 +129,29 @@ public final class Ownership {
      *
      * @throws OperatorNeededException if this is another server, with data of its own
      */
-    private boolean mayReturn(ServerConnection node) throws RetryLaterException, InterruptedException {
+    private boolean mayRetake(ServerConnection node) throws RetryLaterException, InterruptedException {
         String latest = node.ask("GET", own.epoch()).string();
         if (latest != null) {
             return latest.equals(Long.toString(epoch));
         }
         boolean empty = node.keyspace().isEmpty();
-        String now = serverRun(node);
-        if (!empty && !now.equals(server) && !register.findsSibling(node)) {
+        String now = runId(node);
+        if (!empty && !now.equals(serverRunId) && !register.findsSibling(node)) {
             lost = node + " does not know of this copy, and holds other data; expected the server that was copied"
                     + " to so far. If it is to be overwritten, start again";
             check();
         }
-        server = now; // before the first write, which another thread of this process would take for other data
+        serverRunId = now; // before the first write, which another thread of this process would take for other data
         return true;
     }
 
-    private static String serverRun(ServerConnection node) throws RetryLaterException, InterruptedException {
-        InfoText server = node.ask("INFO", "server").info();
-        return Objects.requireNonNullElse(server.field("run_id"), "unknown");
+    private static String runId(ServerConnection node) throws RetryLaterException, InterruptedException {
+        InfoText info = node.ask("INFO", "server").info();
+        return Objects.requireNonNullElse(info.field("run_id"), "unknown");
     }
 
     /** Kills the connections of former owners at a node. */
-    void expelOthers(ServerConnection node) throws RetryLaterException, InterruptedException {
+    void killFormerOwners(ServerConnection node) throws RetryLaterException, InterruptedException {
         String list = node.ask("CLIENT", "LIST", "TYPE", "NORMAL").string();
         for (String line : String.valueOf(list).split("\n", -1)) {
             String name = field(line, "name=");

@@ -21,17 +21,17 @@ public final class ReplicaWait {
 
     private final TargetTopology target;
     private final List<TargetNode> primaries;
-    private final Duration patience;
+    private final Duration timeout;
     private final List<CompletableFuture<Reply>> asked = new ArrayList<>();
     private final List<Integer> wanted = new ArrayList<>();
 
-    private ReplicaWait(TargetTopology target, List<TargetNode> primaries, Duration patience) {
+    private ReplicaWait(TargetTopology target, List<TargetNode> primaries, Duration timeout) {
         this.target = target;
         this.primaries = primaries;
-        this.patience = patience;
+        this.timeout = timeout;
     }
 
-    /** For connections that have just been opened. */
+    /** Writes one key on each connection, so that WAIT covers them all. */
     public static ReplicaWait by(TargetNodes primaries, CopyContext context)
             throws RetryLaterException, InterruptedException {
         List<TargetNode> all = primaries.all();
@@ -99,15 +99,15 @@ public final class ReplicaWait {
             if (lost) {
                 throw new RetryLaterException("a connection to the target was lost while its replicas were waited for");
             }
-        } while (clock.getAsLong() - since < patience.toNanos());
-        throw new RetryLaterException("replicas of the target lag behind by more than " + patience.toMillis() + " ms");
+        } while (clock.getAsLong() - since < timeout.toNanos());
+        throw new RetryLaterException("replicas of the target lag behind by more than " + timeout.toMillis() + " ms");
     }
 
     private void awaitAnswers() throws RetryLaterException, InterruptedException {
         try {
             CompletableFuture.allOf(asked.toArray(CompletableFuture<?>[]::new))
                     .exceptionally(lost -> null)
-                    .get(patience.toNanos(), TimeUnit.NANOSECONDS);
+                    .get(timeout.toNanos(), TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException e) {
             throw new RetryLaterException("the target did not answer WAIT");
         }

@@ -17,12 +17,12 @@ import java.util.stream.Stream;
  * @param shardNumber a number that stays with the source shard
  * @param copyId a random id of the full copy
  * @param phase whether the full copy is done
- * @param history in which the offset counts
+ * @param history the replication id to which the offset belongs
  * @param offset that of the snapshot; later the offset that every slot of the target has reached
  * @param database the one selected at that offset
  * @param copiedTo the position in the snapshot before which everything has been copied
  * @param repairs how often single keys have been repaired since the full copy
- * @param snapshot to which snapshot {@code copiedTo} belongs
+ * @param snapshot the id of the snapshot to which {@code copiedTo} belongs
  * @param slots the slots that its stream covers, as far as it has been applied: see {@code Custody}
  */
 public record ShardRecord(
@@ -37,7 +37,7 @@ public record ShardRecord(
         String snapshot,
         List<SlotRange> slots) {
 
-    /** Stands in the records of a copy key by key where others name their snapshot. */
+    /** What a copy key by key stores in place of the id of a snapshot. */
     public static final String KEYWISE = "keywise";
 
     /** Where the work resumes. The phase goes back if work must be repeated. */
@@ -94,7 +94,7 @@ public record ShardRecord(
      * @param latest written after this, or right before it
      * @throws DivergenceException if the stream cannot restore what that server lacks
      */
-    ShardRecord until(ShardRecord latest) {
+    ShardRecord earliestWith(ShardRecord latest) {
         boolean isOlder = offset < latest.offset;
         if (copyId != latest.copyId || repairs < latest.repairs || (isOlder && !slots.equals(latest.slots))) {
             throw new DivergenceException(

@@ -15,8 +15,8 @@ import java.util.regex.Pattern;
 
 /** Keeps a named copy from replacing or removing the function libraries of the others in its target. */
 public final class SharedLibraries {
-    /* The owner of slot 0 decides: of two copies that load the same name there without REPLACE, only one succeeds. That one notes
-     * the name, and may change the code later. No copy removes a library, since another source may have it too. */
+    /* The owner of slot 0 decides: of two copies that load the same name there without REPLACE, only one succeeds. That copy
+     * notes the name, and may change the code later. No copy removes a library, since another source may have it too. */
 
     private static final Pattern EXISTS = Pattern.compile("Library '(.+)' already exists");
 
@@ -34,10 +34,10 @@ public final class SharedLibraries {
         ServerConnection node = target.records().connection();
         String notes = target.own().checkpoints(0);
         CommandWords load = CommandWords.of(ascii("FUNCTION"), ascii("LOAD"), code);
-        Reply told = node.askOrError(load);
-        Matcher exists = EXISTS.matcher(told instanceof Reply.Failure failure ? failure.text() : "");
+        Reply reply = node.askOrError(load);
+        Matcher exists = EXISTS.matcher(reply instanceof Reply.Failure failure ? failure.text() : "");
         if (!exists.find()) {
-            String name = node.accepted(told, load).string();
+            String name = node.accepted(reply, load).string();
             // Another copy may have brought a library of this name, which an operator has deleted since.
             for (String other : CopyRegister.read(node).besides(target.own())) {
                 node.askOrError("HDEL", new OwnKeys(other).checkpoints(0), "library:" + name);

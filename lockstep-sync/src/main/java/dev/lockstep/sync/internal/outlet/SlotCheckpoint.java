@@ -18,14 +18,15 @@ public record SlotCheckpoint(long copyId, long offset) {
         if (text == null) {
             return null;
         }
-        String seen = new String(text, StandardCharsets.UTF_8);
-        int colon = seen.indexOf(':');
+        String stored = new String(text, StandardCharsets.UTF_8);
+        int colon = stored.indexOf(':');
         try {
             return new SlotCheckpoint(
-                    Long.parseLong(seen.substring(0, Math.max(0, colon))), Long.parseLong(seen.substring(colon + 1)));
+                    Long.parseLong(stored.substring(0, Math.max(0, colon))),
+                    Long.parseLong(stored.substring(colon + 1)));
         } catch (NumberFormatException e) {
             throw new OperatorNeededException(
-                    "A checkpoint in the target says \"" + seen
+                    "A checkpoint in the target says \"" + stored
                             + "\"; expected COPY:OFFSET. Somebody has written to a key that begins with "
                             + own.prefix() + ". Delete these keys for a new full copy",
                     e);

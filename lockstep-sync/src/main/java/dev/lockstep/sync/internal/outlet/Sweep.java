@@ -35,7 +35,7 @@ public final class Sweep {
     private final BitSet slots;
     private final Selection selection;
 
-    /** @param slots that the keys have at the source, even if that is not a cluster */
+    /** @param slots the slots of the keys' names at the source, even if that is not a cluster */
     public Sweep(TargetNodes primaries, BitSet slots, Selection selection) {
         this.selection = selection;
         this.primaries = primaries;
@@ -146,18 +146,18 @@ public final class Sweep {
         ExpiryTimes expiries = node.expiries();
         long clock = expiries.clock(node);
         long[] times = new long[keys.size()];
-        int[] told = {0};
-        call(primary, keys, expiries.command(), null, reply -> times[told[0]++] = expiries.of(reply, clock));
-        List<byte[]> graced = new ArrayList<>();
-        List<byte[]> late = new ArrayList<>();
+        int[] index = {0};
+        call(primary, keys, expiries.command(), null, reply -> times[index[0]++] = expiries.of(reply, clock));
+        List<byte[]> changed = new ArrayList<>();
+        List<byte[]> newTimes = new ArrayList<>();
         for (int i = 0; i < times.length; i++) {
             long time = written.of(database, keys.get(i), times[i]);
             if (time >= 0) {
-                graced.add(keys.get(i));
-                late.add(number(time));
+                changed.add(keys.get(i));
+                newTimes.add(number(time));
             }
         }
-        call(primary, graced, PEXPIREAT, late, reply -> {});
+        call(primary, changed, PEXPIREAT, newTimes, reply -> {});
     }
 
     private static byte[] number(long number) {
@@ -187,8 +187,8 @@ public final class Sweep {
         if (keys.isEmpty()) {
             return;
         }
-        // Removing the grace is not throttled: it restarts whenever the stream is a second late, as it would be after
-        // each throttled page.
+        // Removing the grace is not throttled. It starts over whenever the stream lags by a second,
+        // and each throttled page would cause such a lag.
         boolean throttled = Arrays.equals(command, UNLINK);
         if (throttled) {
             primary.take(keys.size());

@@ -45,18 +45,18 @@ record TargetFacts(TargetShape shape, @Nullable RdbFormat format, HashKey hashKe
 
     /** Managed services have no CONFIG. */
     private static int countDatabases(ServerConnection node) throws RetryLaterException, InterruptedException {
-        int there = 1;
+        int existing = 1;
         int missing = MOST_DATABASES;
-        while (missing - there > 1) {
-            int next = there < 16 && missing > 16 ? 16 : (there + missing) >>> 1;
+        while (missing - existing > 1) {
+            int next = existing < 16 && missing > 16 ? 16 : (existing + missing) >>> 1;
             if (node.askOrError(CommandWords.select(next - 1)) instanceof Reply.Failure) {
                 missing = next;
             } else {
-                there = next;
+                existing = next;
             }
         }
         node.ask(CommandWords.select(0));
-        return there;
+        return existing;
     }
 
     /**
@@ -73,12 +73,12 @@ record TargetFacts(TargetShape shape, @Nullable RdbFormat format, HashKey hashKe
                 question.add(command.words());
             }
         }
-        List<Reply> told = node.askOrError(CommandWords.of(question.toArray(String[]::new)))
+        List<Reply> replies = node.askOrError(CommandWords.of(question.toArray(String[]::new)))
                 .elements();
         Set<ReplicatedCommand> unknown = EnumSet.noneOf(ReplicatedCommand.class);
-        if (told.size() == commands.size()) {
+        if (replies.size() == commands.size()) {
             for (int i = 0; i < commands.size(); i++) {
-                if (told.get(i).elements().isEmpty()) {
+                if (replies.get(i).elements().isEmpty()) {
                     unknown.add(commands.get(i));
                 }
             }

@@ -26,7 +26,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     private final NodeAddress node;
     private final long mostBytes;
     private final LongSupplier clock;
-    private final Duration patience;
+    private final Duration timeout;
     private final Throttle throttle;
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
@@ -48,14 +48,14 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     /**
      * @param mostBytes how many bytes may be unanswered before a send waits
      * @param clock monotonic nanoseconds
-     * @param patience how long an answer is waited for
+     * @param timeout how long to wait for a reply
      */
-    public TargetNode(NodeAddress node, long mostBytes, LongSupplier clock, Duration patience, Throttle throttle) {
+    public TargetNode(NodeAddress node, long mostBytes, LongSupplier clock, Duration timeout, Throttle throttle) {
         this.throttle = throttle;
         this.node = node;
         this.mostBytes = mostBytes;
         this.clock = clock;
-        this.patience = patience;
+        this.timeout = timeout;
     }
 
     /** To be called once, before anything is written. */
@@ -68,7 +68,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     }
 
     public ServerConnection connection() {
-        return new ServerConnection(link(), patience);
+        return new ServerConnection(link(), timeout);
     }
 
     public ServerLink link() {
@@ -121,7 +121,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
         });
     }
 
-    /** Waits until so many keys or commands more may be sent. */
+    /** Waits until the rate limit allows this many more keys or commands. */
     public void take(int keys) throws InterruptedException {
         throttle.keys().take(keys);
     }
@@ -156,11 +156,11 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     }
 
     /** Records a failure, which the next write or wait throws. Only the first one counts. */
-    public void fail(Trouble told) {
+    public void fail(Trouble failure) {
         lock.lock();
         try {
             if (trouble == null) {
-                trouble = told;
+                trouble = failure;
             }
             changed.signalAll();
         } finally {
@@ -200,8 +200,8 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
 
     /** A frozen server or a broken network does not close the connection. */
     private void throwIfSilent(long since) throws RetryLaterException {
-        if (clock.getAsLong() - since > patience.toNanos()) {
-            throw new RetryLaterException(node + " has not answered for " + patience.toMillis() + " ms");
+        if (clock.getAsLong() - since > timeout.toNanos()) {
+            throw new RetryLaterException(node + " has not answered for " + timeout.toMillis() + " ms");
         }
     }
 

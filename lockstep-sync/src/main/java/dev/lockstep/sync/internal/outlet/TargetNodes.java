@@ -54,7 +54,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
             ServerConnection records = primaries.records.connection();
             context.ownership().renew(records); // only the owner may kill connections
             for (TargetNode primary : primaries.all()) {
-                context.ownership().expelOthers(primary.connection());
+                context.ownership().killFormerOwners(primary.connection());
             }
             context.ownership().renew(records); // after all connections have their names
             made = true;

@@ -22,7 +22,7 @@ public final class TargetStore {
 
     private final TargetNodes primaries;
     private final ServerConnection records;
-    private @Nullable Canaries signs;
+    private @Nullable Canaries canaries;
 
     public TargetStore(TargetNodes primaries) {
         this.primaries = primaries;
@@ -31,10 +31,10 @@ public final class TargetStore {
 
     /** Null if the target has no record of the shard. */
     @Nullable
-    public ShardRecord record(int lane) throws RetryLaterException, InterruptedException {
-        String text =
-                records.ask("HGET", own().records(), Integer.toString(lane)).string();
-        return text == null ? null : ShardRecord.parse(lane, text, own());
+    public ShardRecord record(int shardNumber) throws RetryLaterException, InterruptedException {
+        String text = records.ask("HGET", own().records(), Integer.toString(shardNumber))
+                .string();
+        return text == null ? null : ShardRecord.parse(shardNumber, text, own());
     }
 
     public CopyRecord storedRecord() throws RetryLaterException, InterruptedException {
@@ -64,8 +64,8 @@ public final class TargetStore {
         records.ask("DEL", own().records(), own().checkpoints(0));
     }
 
-    public void forget(int lane) throws RetryLaterException, InterruptedException {
-        records.ask("HDEL", own().records(), Integer.toString(lane));
+    public void forget(int shardNumber) throws RetryLaterException, InterruptedException {
+        records.ask("HDEL", own().records(), Integer.toString(shardNumber));
     }
 
     /** Deletes the records of all shards, so that each gets a new full copy. The copied data stays. */
@@ -79,8 +79,8 @@ public final class TargetStore {
 
     /** Writes a shard's record, first beside the {@link Canaries}. */
     public void write(ShardRecord record) throws RetryLaterException, InterruptedException {
-        if (signs != null) {
-            signs.remember(record);
+        if (canaries != null) {
+            canaries.writeRecord(record);
         }
         // The target may have been emptied. Without the selection, the next start would take this for a copy of all
         // keys.
@@ -99,7 +99,7 @@ public final class TargetStore {
         return primaries.own();
     }
 
-    /** The node of the records, for the other keys in their slot. */
+    /** The connection to the node that has the records, and all other own keys of slot 0. */
     public ServerConnection records() {
         return records;
     }
@@ -125,24 +125,24 @@ public final class TargetStore {
 
     /** Makes {@link #pollCanaries} check the canaries of this full copy. */
     public Canaries watch(ShardRecord record) {
-        Canaries those = new Canaries(primaries, record);
-        signs = those;
-        return those;
+        Canaries watched = new Canaries(primaries, record);
+        canaries = watched;
+        return watched;
     }
 
-    /** @throws DivergenceException if the target has lost what it was given */
+    /** @throws DivergenceException if the target has lost data that the copy wrote */
     public void pollCanaries(long now) {
-        if (signs != null) {
-            signs.poll(now);
+        if (canaries != null) {
+            canaries.poll(now);
         }
     }
 
     /** The name of a source shard's checkpoint in the hash of a slot. */
-    static String field(int lane) {
-        return Integer.toString(lane);
+    static String field(int shardNumber) {
+        return Integer.toString(shardNumber);
     }
 
-    public static byte[] fieldBytes(int lane) {
-        return ascii(field(lane));
+    public static byte[] fieldBytes(int shardNumber) {
+        return ascii(field(shardNumber));
     }
 }

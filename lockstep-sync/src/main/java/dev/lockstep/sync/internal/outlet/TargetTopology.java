@@ -21,7 +21,7 @@ final class TargetTopology {
         this.target = target;
     }
 
-    /** The primary of each shard, and which slots are its own, as they are now. */
+    /** The shards that own slots now, by the addresses of their primaries. */
     Map<NodeAddress, Shard> primaries() throws RetryLaterException {
         Map<NodeAddress, Shard> primaries = new LinkedHashMap<>();
         for (Shard shard : target.shards()) {

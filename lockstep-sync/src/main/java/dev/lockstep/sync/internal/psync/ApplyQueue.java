@@ -45,7 +45,7 @@ final class ApplyQueue {
         final int slot;
         final ArrayDeque<Part> waiting = new ArrayDeque<>();
         long holds;
-        boolean underWay;
+        boolean inFlight;
 
         SlotQueue(int slot, long holds) {
             this.slot = slot;
@@ -60,7 +60,7 @@ final class ApplyQueue {
     private final ArrayDeque<SlotQueue> ready = new ArrayDeque<>();
     private final ArrayDeque<Pending> units = new ArrayDeque<>();
     /** The checkpoints that earlier sessions have left. */
-    private final TreeSet<Long> found = new TreeSet<>();
+    private final TreeSet<Long> earlierCheckpoints = new TreeSet<>();
 
     private final int mostCommands;
     private long frontier;
@@ -78,12 +78,12 @@ final class ApplyQueue {
     /** Sets a slot's checkpoint as read from the target. Call it before the first unit. */
     void holds(int slot, long offset) {
         queues.put(slot, new SlotQueue(slot, offset));
-        found.add(offset);
+        earlierCheckpoints.add(offset);
     }
 
-    /** Whether an earlier session has left a checkpoint within a unit, as only a step of it does. */
+    /** Whether an earlier session has left a checkpoint inside this unit, which shows that it applied the unit in steps. */
     boolean hasStepWithin(long from, long to) {
-        Long next = found.higher(from);
+        Long next = earlierCheckpoints.higher(from);
         return next != null && next < to;
     }
 
@@ -115,7 +115,7 @@ final class ApplyQueue {
 
     private void add(Pending unit, Map<Integer, List<TargetCommand>> bySlot) {
         bySlot.forEach((slot, commands) -> {
-            SlotQueue queue = queues.computeIfAbsent(slot, unheard -> new SlotQueue(unheard, frontier));
+            SlotQueue queue = queues.computeIfAbsent(slot, newSlot -> new SlotQueue(newSlot, frontier));
             if (queue.holds < unit.end) {
                 int size = 0;
                 for (TargetCommand command : commands) {
@@ -124,7 +124,7 @@ final class ApplyQueue {
                 unit.parts++;
                 bytes += size;
                 queue.waiting.add(new Part(unit, commands, size));
-                if (queue.waiting.size() == 1 && !queue.underWay) {
+                if (queue.waiting.size() == 1 && !queue.inFlight) {
                     ready.add(queue);
                 }
             }
@@ -162,7 +162,7 @@ final class ApplyQueue {
                 end = part.unit().end;
                 parts++;
             }
-            queue.underWay = true;
+            queue.inFlight = true;
             taken.add(new Transaction(queue.slot, commands, end, parts));
         }
         return taken;
@@ -171,7 +171,7 @@ final class ApplyQueue {
     /** Records that the target has committed a transaction from {@link #take}. */
     void committed(Transaction transaction) {
         SlotQueue queue = queues.get(transaction.slot());
-        if (queue == null || !queue.underWay) {
+        if (queue == null || !queue.inFlight) {
             throw new IllegalStateException("Slot " + transaction.slot() + " has no transaction under way");
         }
         for (int i = 0; i < transaction.parts(); i++) {
@@ -180,7 +180,7 @@ final class ApplyQueue {
             bytes -= part.bytes();
         }
         queue.holds = transaction.end();
-        queue.underWay = false;
+        queue.inFlight = false;
         if (!queue.waiting.isEmpty()) {
             ready.add(queue);
         }

@@ -19,79 +19,84 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Takes the steps that {@link LiveDecision} chooses for the copy of one source shard. Confined to one thread. */
-final class CatchUp implements StreamCopy.Ahead {
+final class CatchUp implements StreamCopy.Inspector {
     private static final Logger LOG = LoggerFactory.getLogger(CatchUp.class);
-    private static final long AGAIN = TimeUnit.MILLISECONDS.toNanos(500);
+    private static final long ASK_EVERY_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
-    /** Work that is done page by page, so that renewals in the stream need not wait for its end. */
+    /** Work that is done page by page, so that the stream's new expiry times need not wait for its end. */
     private interface Pages {
-        /** False if that was the last one. */
+        /** Does the next page; false if it was the last. */
         boolean page() throws RetryLaterException, InterruptedException;
     }
 
-    private final ShardRecordWriter memory;
+    private final ShardRecordWriter recordWriter;
     private final Planner planner;
     private final KeysInDoubt doubts;
     private final CopySession session;
     private final Generation generation;
     private final CopyContext context;
     /** The source's offset when it was last asked, which was after the copy fell behind. */
-    private long goal = Long.MAX_VALUE;
+    private long goalOffset = Long.MAX_VALUE;
 
     private long askedAt;
-    private @Nullable PossiblyExpiredKeys late;
+    private @Nullable PossiblyExpiredKeys possiblyExpired;
     private @Nullable Pages pages;
     private Stage stage = Stage.DELAYING;
-    /** Whether keys that {@code late} does not list may have grace. */
+    /** Whether keys that {@code possiblyExpired} does not list may have grace. */
     private boolean othersHaveGrace;
 
-    CatchUp(ShardRecordWriter memory, Planner planner, KeysInDoubt doubts, CopySession session, Generation generation) {
+    CatchUp(
+            ShardRecordWriter recordWriter,
+            Planner planner,
+            KeysInDoubt doubts,
+            CopySession session,
+            Generation generation) {
         this.session = session;
-        this.memory = memory;
+        this.recordWriter = recordWriter;
         this.planner = planner;
         this.doubts = doubts;
         this.generation = generation;
         this.context = session.context();
-        if (memory.phase() == ShardRecord.Phase.CATCH_UP) {
-            planner.graceful(true); // as everything has been since the full copy
+        if (recordWriter.phase() == ShardRecord.Phase.CATCH_UP) {
+            planner.delayExpiry(true); // every time since the full copy has grace
         } else {
-            fallBehind(memory.phase() == ShardRecord.Phase.LIVE);
+            fallBehind(recordWriter.phase() == ShardRecord.Phase.LIVE);
         }
     }
 
     private void fallBehind(boolean nothingHasGrace) {
-        planner.graceful(true);
-        late = new PossiblyExpiredKeys(session.primaries(), doubts, context, nothingHasGrace);
+        planner.delayExpiry(true);
+        possiblyExpired = new PossiblyExpiredKeys(session.primaries(), doubts, context, nothingHasGrace);
         stage = Stage.DELAYING;
         pages = null;
-        goal = Long.MAX_VALUE;
-        askedAt = context.now() - AGAIN;
+        goalOffset = Long.MAX_VALUE;
+        askedAt = context.now() - ASK_EVERY_NANOS;
     }
 
     @Override
-    public void read(List<Unit> units) throws RetryLaterException, InterruptedException {
-        PossiblyExpiredKeys looked = late;
-        if (looked == null || units.stream().allMatch(Unit::isEmpty)) {
+    public void inspect(List<Unit> units) throws RetryLaterException, InterruptedException {
+        PossiblyExpiredKeys checker = possiblyExpired;
+        if (checker == null || units.stream().allMatch(Unit::isEmpty)) {
             return;
         }
-        if (memory.phase() == ShardRecord.Phase.LIVE) {
-            memory.become(ShardRecord.Phase.BEHIND); // before anything has grace
+        if (recordWriter.phase() == ShardRecord.Phase.LIVE) {
+            recordWriter.become(ShardRecord.Phase.BEHIND); // before any time is written with grace
         }
-        looked.look(units, planner.isGraceful());
+        checker.check(units, planner.delaysExpiry());
     }
 
     /** Takes the next step, and restores one page of expiry times if that is due. */
-    void turn(StreamCopy copy, LiveDecision.Stream stream) throws RetryLaterException, InterruptedException {
+    void advance(StreamCopy copy, LiveDecision.Stream stream) throws RetryLaterException, InterruptedException {
         Step step = LiveDecision.next(stage, stream, hasReachedSource(copy));
         if (step == Step.ASK_SOURCE) {
             askSource();
             step = LiveDecision.next(stage, stream, hasReachedSource(copy));
         }
         if (step == Step.FALL_BEHIND) {
-            copy.drain(); // what was planned with true times
+            copy.drain(); // the commands that were planned with true times go first
             fallBehind(isLive());
         } else if (step == Step.RESTORE_TIMES) {
-            planner.graceful(false);
+            planner.delayExpiry(false);
             pages = pages();
             stage = Stage.RESTORING;
         }
@@ -106,23 +111,23 @@ final class CatchUp implements StreamCopy.Ahead {
     }
 
     /** Restores the true expiry times once more, because keys with grace have come from another shard. */
-    void again() {
+    void restoreTimesAgain() {
         othersHaveGrace = true;
         stage = Stage.DELAYING;
         pages = null;
     }
 
     private boolean hasReachedSource(StreamCopy copy) {
-        return late == null || copy.taken() >= goal;
+        return possiblyExpired == null || copy.taken() >= goalOffset;
     }
 
     private void askSource() throws InterruptedException {
-        if (context.now() - askedAt >= AGAIN) {
+        if (context.now() - askedAt >= ASK_EVERY_NANOS) {
             askedAt = context.now();
             try {
                 Position source = session.reader().position();
-                // Offsets of another history say nothing of this one, which the source has left.
-                goal = source.history().equals(generation.history()) ? source.offset() : Long.MAX_VALUE;
+                // If the source has begun another history, its offset cannot be compared with those of this stream.
+                goalOffset = source.history().equals(generation.history()) ? source.offset() : Long.MAX_VALUE;
             } catch (RetryLaterException | OperatorNeededException e) {
                 LOG.info("Where the source stands cannot be asked: {}; once more soon", e.getMessage());
             }
@@ -130,18 +135,19 @@ final class CatchUp implements StreamCopy.Ahead {
     }
 
     private Pages pages() throws RetryLaterException, InterruptedException {
-        Collection<DatabaseKey> graced = late == null || othersHaveGrace ? null : late.graced();
-        if (graced == null) {
-            if (memory.phase() != ShardRecord.Phase.BEHIND) {
-                memory.become(ShardRecord.Phase.BEHIND);
+        Collection<DatabaseKey> withGrace =
+                possiblyExpired == null || othersHaveGrace ? null : possiblyExpired.keysWithGrace();
+        if (withGrace == null) {
+            if (recordWriter.phase() != ShardRecord.Phase.BEHIND) {
+                recordWriter.become(ShardRecord.Phase.BEHIND);
             }
             return session.sweep().trueTimes()::page;
         }
-        return new GraceRemoval(session.primaries(), graced)::page;
+        return new GraceRemoval(session.primaries(), withGrace)::page;
     }
 
-    /** Whether the only work is to wait for the stream. */
-    boolean isPatient() {
+    /** Whether the copy may block until more of the stream arrives, because it has no pages to restore. */
+    boolean mayWaitForStream() {
         return stage != Stage.RESTORING;
     }
 
@@ -155,10 +161,10 @@ final class CatchUp implements StreamCopy.Ahead {
 
     /** Records in the target that the copy is live, unless it is so already. */
     void goLive() throws RetryLaterException, InterruptedException {
-        if (memory.phase() != ShardRecord.Phase.LIVE) {
-            memory.become(ShardRecord.Phase.LIVE);
+        if (recordWriter.phase() != ShardRecord.Phase.LIVE) {
+            recordWriter.become(ShardRecord.Phase.LIVE);
         }
-        late = null;
+        possiblyExpired = null;
         stage = Stage.LIVE;
     }
 }

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * One session of a source shard's copy: from connecting to the target to the next failure.
  *
  * @param shardNumber the number of the source shard
- * @param reader of single keys of the source
+ * @param reader reads single keys of the source
  * @param slots the shard's current slots; all if the source has none
  */
 record CopySession(
@@ -65,14 +65,14 @@ record CopySession(
         return new LossGuard(context, store, shardNumber);
     }
 
-    /** Must precede the report that the copy is live. */
+    /** Notes in the target that the shard has been live. Call it before the progress says so. */
     void armLossGuard() throws RetryLaterException, InterruptedException {
         String runId = "";
         try {
             runId = Objects.requireNonNullElse(reader.runId(), "");
-        } catch (RetryLaterException | OperatorNeededException away) {
-            // The stream comes from a replica. Without the id, the guard counts the keys of the next new history in any
-            // case.
+        } catch (RetryLaterException | OperatorNeededException unreachable) {
+            // The stream may come from a replica while the primary is down.
+            // Without the run id, the guard counts the keys whenever the source begins a new history.
         }
         lossGuard().arm(reader.deployment(), Map.of(shardNumber, runId));
     }
@@ -95,7 +95,7 @@ record CopySession(
     }
 
     /** Discards a snapshot that cannot be read further, since the next one may not have the problem. Returns what to throw. */
-    RuntimeException giveUp(Generation generation, OperatorNeededException why) throws RetryLaterException {
+    RuntimeException discardSnapshot(Generation generation, OperatorNeededException why) throws RetryLaterException {
         context.ownership().check();
         String text = String.valueOf(why.getMessage());
         source.abandon(generation, text);

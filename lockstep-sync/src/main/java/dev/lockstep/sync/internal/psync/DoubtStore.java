@@ -25,27 +25,27 @@ import java.util.function.LongSupplier;
  */
 final class DoubtStore {
 
-    private static final int TOGETHER = 1_000;
+    private static final int BATCH_KEYS = 1_000;
 
     private final ServerConnection records;
     private final OwnKeys own;
     private final ReplicaWait replicated;
     private final LongSupplier clock;
-    private final byte[] lane;
+    private final byte[] prefix;
 
-    DoubtStore(TargetStore store, ReplicaWait replicated, LongSupplier clock, int lane) {
+    DoubtStore(TargetStore store, ReplicaWait replicated, LongSupplier clock, int shardNumber) {
         this.records = store.records();
         this.own = store.own();
         this.replicated = replicated;
         this.clock = clock;
-        this.lane = ascii(lane + " ");
+        this.prefix = ascii(shardNumber + " ");
     }
 
     List<DatabaseKey> read() throws RetryLaterException, InterruptedException {
         List<DatabaseKey> keys = new ArrayList<>();
         for (Reply each : records.ask("SMEMBERS", own.doubts()).elements()) {
             byte[] text = each.bytes();
-            if (text != null && Arrays.mismatch(text, lane) == lane.length) {
+            if (text != null && Arrays.mismatch(text, prefix) == prefix.length) {
                 keys.add(parse(text));
             }
         }
@@ -60,12 +60,12 @@ final class DoubtStore {
     }
 
     private DatabaseKey parse(byte[] text) {
-        int space = lane.length;
+        int space = prefix.length;
         while (space < text.length && text[space] != ' ') {
             space++;
         }
         try {
-            String database = new String(text, lane.length, space - lane.length, StandardCharsets.US_ASCII);
+            String database = new String(text, prefix.length, space - prefix.length, StandardCharsets.US_ASCII);
             return DatabaseKey.of(
                     Integer.parseInt(database),
                     Arrays.copyOfRange(text, Math.min(space + 1, text.length), text.length));
@@ -78,20 +78,20 @@ final class DoubtStore {
 
     private byte[] text(DatabaseKey key) {
         byte[] database = ascii(key.database() + " ");
-        byte[] text =
-                Arrays.copyOf(lane, lane.length + database.length + key.name().remaining());
-        System.arraycopy(database, 0, text, lane.length, database.length);
+        byte[] text = Arrays.copyOf(
+                prefix, prefix.length + database.length + key.name().remaining());
+        System.arraycopy(database, 0, text, prefix.length, database.length);
         key.name()
                 .duplicate()
-                .get(text, lane.length + database.length, key.name().remaining());
+                .get(text, prefix.length + database.length, key.name().remaining());
         return text;
     }
 
     /** Stores the new keys in doubt, so that they survive a crash and a failover of the target. */
     void keep(KeysInDoubt doubts) throws RetryLaterException, InterruptedException {
-        List<DatabaseKey> some = doubts.unwritten();
-        if (!some.isEmpty()) {
-            change("SADD", some);
+        List<DatabaseKey> added = doubts.unwritten();
+        if (!added.isEmpty()) {
+            change("SADD", added);
             replicated.await(clock);
         }
     }
@@ -105,11 +105,11 @@ final class DoubtStore {
     }
 
     private void change(String command, List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
-        for (int from = 0; from < keys.size(); from += TOGETHER) {
+        for (int from = 0; from < keys.size(); from += BATCH_KEYS) {
             List<byte[]> words = new ArrayList<>();
             words.add(ascii(command));
             words.add(ascii(own.doubts()));
-            keys.subList(from, Math.min(keys.size(), from + TOGETHER)).forEach(key -> words.add(text(key)));
+            keys.subList(from, Math.min(keys.size(), from + BATCH_KEYS)).forEach(key -> words.add(text(key)));
             records.ask(CommandWords.of(words.toArray(byte[][]::new)));
         }
     }

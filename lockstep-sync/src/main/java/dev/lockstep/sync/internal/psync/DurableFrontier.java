@@ -7,13 +7,13 @@ import java.util.concurrent.TimeUnit;
 final class DurableFrontier {
     /* A failover of the target loses data and checkpoints together, slot by slot. But a slot that lost writes looks
      * like a slot that had none. So the offset in the shard's record, from which the stream is read again, must be on
-     * the replicas too. Once a second WAIT is sent on the connections that wrote. The recorded offset and the spool
+     * the replicas too. WAIT is sent every second on the connections that wrote. The recorded offset and the spool
      * advance only when the replicas have confirmed. */
 
-    private static final long EVERY = TimeUnit.SECONDS.toNanos(1);
+    private static final long WAIT_EVERY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final ReplicaWait replicated;
-    private long asking;
+    private long unconfirmed;
     private long askedAt;
     private long offset;
 
@@ -26,18 +26,18 @@ final class DurableFrontier {
     /**
      * Sends WAIT, or checks its replies.
      *
-     * @param frontier up to where everything has been committed
+     * @param frontier the offset up to which everything has been committed
      * @return whether the durable offset has moved
      */
-    boolean turn(long frontier, long now) {
+    boolean poll(long frontier, long now) {
         if (replicated.isAsked()) {
-            boolean held = replicated.isAnswered() && replicated.take();
-            offset = held ? asking : offset;
-            return held;
+            boolean confirmed = replicated.isAnswered() && replicated.take();
+            offset = confirmed ? unconfirmed : offset;
+            return confirmed;
         }
-        if (frontier > offset && now - askedAt >= EVERY) {
+        if (frontier > offset && now - askedAt >= WAIT_EVERY_NANOS) {
             askedAt = now;
-            asking = frontier;
+            unconfirmed = frontier;
             replicated.ask();
         }
         return false;

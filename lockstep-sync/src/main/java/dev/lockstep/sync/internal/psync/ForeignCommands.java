@@ -95,8 +95,9 @@ final class ForeignCommands {
     }
 
     private Facts ask(String name) throws RetryLaterException, InterruptedException {
-        List<Reply> told = source.ask(CommandWords.of("COMMAND", "INFO", name)).elements();
-        List<Reply> facts = told.isEmpty() ? List.of() : told.get(0).elements();
+        List<Reply> replies =
+                source.ask(CommandWords.of("COMMAND", "INFO", name)).elements();
+        List<Reply> facts = replies.isEmpty() ? List.of() : replies.get(0).elements();
         if (facts.size() < 6) {
             return new Facts(name, NONE);
         }

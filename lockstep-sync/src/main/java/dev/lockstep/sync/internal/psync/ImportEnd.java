@@ -14,20 +14,20 @@ import org.jspecify.annotations.Nullable;
 /** Reads ahead in a spool for the end of an import of whole slots. Keeps nothing of what it reads. Confined to one thread. */
 final class ImportEnd {
 
-    private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     /** A replica that takes over ends its primary's import at once, if it does so at all. */
     private static final long AFTER_FAILOVER_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final Generation generation;
     private final ShardArrival source;
     private final LongSupplier clock;
-    private final SlotTakeover.Keeping lane;
+    private final SlotTakeover.Copy copy;
 
-    ImportEnd(Generation generation, ShardArrival source, LongSupplier clock, SlotTakeover.Keeping lane) {
+    ImportEnd(Generation generation, ShardArrival source, LongSupplier clock, SlotTakeover.Copy copy) {
         this.generation = generation;
         this.source = source;
         this.clock = clock;
-        this.lane = lane;
+        this.copy = copy;
     }
 
     /** @throws SlotsMovedException if the end will not arrive */
@@ -42,7 +42,7 @@ final class ImportEnd {
         SlotImports.Outcome outcome = outcome(name, beginning);
         while (outcome == null) {
             boolean wasFull = source.isSpoolFull();
-            Unit unit = ahead.next(LOOK_NANOS);
+            Unit unit = ahead.next(POLL_NANOS);
             if (unit != null) {
                 read = unit.to();
                 outcome = outcome(name, unit);
@@ -50,9 +50,9 @@ final class ImportEnd {
                 throw new SlotsMovedException("the spool has no room for the slots that a shard imports at once");
             }
             long now = clock.getAsLong();
-            if (outcome == null && now - checkedAt >= LOOK_NANOS) {
+            if (outcome == null && now - checkedAt >= POLL_NANOS) {
                 checkedAt = now;
-                lane.check();
+                copy.check();
                 if (generation.historyAt(read).equals(history)) {
                     sameHistoryAt = now;
                 } else if (now - sameHistoryAt > AFTER_FAILOVER_NANOS) {
@@ -66,9 +66,9 @@ final class ImportEnd {
     private static SlotImports.@Nullable Outcome outcome(String name, Unit unit) {
         for (int i = 0; i < unit.count(); i++) {
             if (SlotImportEvent.isOne(unit.command(i))) {
-                SlotImportEvent news = SlotImportEvent.of(unit.command(i));
-                if (news.ends(name)) {
-                    return new SlotImports.Outcome(news.kind() == SlotImportEvent.Kind.SUCCEEDED, unit.to());
+                SlotImportEvent event = SlotImportEvent.of(unit.command(i));
+                if (event.ends(name)) {
+                    return new SlotImports.Outcome(event.kind() == SlotImportEvent.Kind.SUCCEEDED, unit.to());
                 }
             }
         }

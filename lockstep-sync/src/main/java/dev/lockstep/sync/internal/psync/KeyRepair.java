@@ -31,8 +31,8 @@ final class KeyRepair {
      * its slot holds everything before it and nothing after it. */
 
     private static final Logger LOG = LoggerFactory.getLogger(KeyRepair.class);
-    private static final long AGAIN = TimeUnit.MILLISECONDS.toNanos(100);
-    private static final int TOGETHER = 500;
+    private static final long READ_EVERY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final int BATCH_KEYS = 500;
 
     private final KeysInDoubt doubts;
     private final DoubtStore store;
@@ -43,7 +43,7 @@ final class KeyRepair {
     private final List<DatabaseKey> repaired = new ArrayList<>();
     private final ValueWriter writer;
     private final MappedKeys mapping;
-    private boolean tidied;
+    private boolean leftoversRemoved;
     private long begunAt;
 
     /** The source shard whose keys they are. */
@@ -72,7 +72,7 @@ final class KeyRepair {
         this.context = context;
         this.writer = new ValueWriter(primaries, context);
         this.mapping = new MappedKeys(source, context.selection());
-        this.begunAt = context.now() - AGAIN;
+        this.begunAt = context.now() - READ_EVERY_NANOS;
     }
 
     boolean isDone() {
@@ -80,10 +80,10 @@ final class KeyRepair {
     }
 
     /** Takes the next step that is possible now. Call it only while expiry times have no grace. */
-    void turn(StreamCopy copy, Generation generation) throws RetryLaterException, InterruptedException {
+    void advance(StreamCopy copy, Generation generation) throws RetryLaterException, InterruptedException {
         if (values.isEmpty()) {
-            if (!doubts.isEmpty() && context.now() - begunAt >= AGAIN) {
-                begin(copy);
+            if (!doubts.isEmpty() && context.now() - begunAt >= READ_EVERY_NANOS) {
+                readValues(copy);
             }
         } else if (copy.hasPassed(values.element().offset())) {
             copy.drain();
@@ -93,29 +93,29 @@ final class KeyRepair {
         }
     }
 
-    private void begin(StreamCopy copy) throws RetryLaterException, InterruptedException {
+    private void readValues(StreamCopy copy) throws RetryLaterException, InterruptedException {
         begunAt = context.now();
-        List<DatabaseKey> some = new ArrayList<>();
-        List<DatabaseKey> gone = new ArrayList<>();
-        for (DatabaseKey key : doubts.first(TOGETHER)) {
+        List<DatabaseKey> toRead = new ArrayList<>();
+        List<DatabaseKey> needNoRepair = new ArrayList<>();
+        for (DatabaseKey key : doubts.first(BATCH_KEYS)) {
             int slot = context.selection().sourceSlot(key.bytes());
             if (shard.has(slot)) {
-                if (isRight(key)) {
-                    gone.add(key);
+                if (sourceLacksFieldsToo(key)) {
+                    needNoRepair.add(key);
                 } else {
-                    some.add(key);
+                    toRead.add(key);
                 }
             } else if (!shard.takes(slot)) {
-                gone.add(key); // its new shard's stream brought it as a whole
+                needNoRepair.add(key); // the stream of its new shard has brought the whole key
             }
         }
-        gone.forEach(doubts::repaired);
-        store.forget(gone);
-        if (some.isEmpty()) {
+        needNoRepair.forEach(doubts::repaired);
+        store.forget(needNoRepair);
+        if (toRead.isEmpty()) {
             return;
         }
         try {
-            mapping.read(some).stream()
+            mapping.read(toRead).stream()
                     .sorted(Comparator.comparingLong(SourceReader.Value::offset))
                     .forEach(values::add);
         } catch (RetryLaterException e) {
@@ -130,8 +130,8 @@ final class KeyRepair {
         }
     }
 
-    /** Whether the source lacks the fields in doubt too. If they ever existed, the stream says what became of them. */
-    private boolean isRight(DatabaseKey key) throws InterruptedException {
+    /** Such a key needs no repair: if the fields in doubt ever existed, the stream says what became of them. */
+    private boolean sourceLacksFieldsToo(DatabaseKey key) throws InterruptedException {
         Set<ByteBuffer> fields = doubts.fields(key);
         try {
             return fields != null && source.lacks(mapping.atSource(key), fields);
@@ -141,7 +141,7 @@ final class KeyRepair {
     }
 
     /** Drops the values that were read, and releases the stream. They are read again when expiry times have no grace. */
-    void rest(StreamCopy copy) {
+    void suspend(StreamCopy copy) {
         if (!values.isEmpty()) {
             drop(copy, "the copy is behind");
         }
@@ -179,9 +179,9 @@ final class KeyRepair {
     }
 
     private void put(List<SourceReader.Value> due) throws RetryLaterException, InterruptedException {
-        if (!tidied) {
+        if (!leftoversRemoved) {
             writer.removeLeftovers(shard::has);
-            tidied = true;
+            leftoversRemoved = true;
         }
         writer.put(due.stream()
                 .map(value -> new ValueWriter.Value(value.key(), value.payload(), value.expireAt()))

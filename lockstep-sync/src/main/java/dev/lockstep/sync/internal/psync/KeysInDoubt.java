@@ -66,37 +66,37 @@ final class KeysInDoubt {
     /** @param fields the fields in doubt; null for the whole key */
     private record Report(DatabaseKey key, @Nullable Set<ByteBuffer> fields) {}
 
-    /** @param selection what is copied: nothing else is in doubt */
+    /** @param selection the keys that are copied; no other key is ever in doubt */
     KeysInDoubt(Selection selection) {
         this.selection = selection;
     }
 
     /** Reports that a command had another effect than at the source. Any thread may call it. */
     void report(TargetCommand command, TargetCommand.Mismatch mismatch) {
-        List<DatabaseKey> its = keysOf(command.database(), command.words());
-        Set<ByteBuffer> some =
+        List<DatabaseKey> commandKeys = keysOf(command.database(), command.words());
+        Set<ByteBuffer> missingFields =
                 mismatch.lacksField() && command.words().is(0, "HPEXPIREAT") ? fieldsOf(command.words()) : null;
-        its.forEach(key -> reports.add(new Report(key, some)));
-        if (logged++ < MOST_LOGGED && !its.isEmpty()) {
-            LOG.info("{}: {}; the {} is copied again", command.words().name(), mismatch.why(), its.get(0));
+        commandKeys.forEach(key -> reports.add(new Report(key, missingFields)));
+        if (logged++ < MOST_LOGGED && !commandKeys.isEmpty()) {
+            LOG.info("{}: {}; the {} is copied again", command.words().name(), mismatch.why(), commandKeys.get(0));
         }
     }
 
     /** The fields of an HPEXPIREAT, the only command whose reply says for each field whether it exists. */
     private static Set<ByteBuffer> fieldsOf(CommandWords words) {
-        int at = 3;
-        while (!words.is(at, "FIELDS")) {
-            at++;
+        int index = 3;
+        while (!words.is(index, "FIELDS")) {
+            index++;
         }
         Set<ByteBuffer> names = new HashSet<>();
-        for (int i = at + 2; i < words.count(); i++) {
+        for (int i = index + 2; i < words.count(); i++) {
             names.add(ByteBuffer.wrap(words.bytes(i)));
         }
         return names;
     }
 
     /** Adds the keys that were {@link #report reported}. */
-    void take() {
+    void addReported() {
         for (Report next = reports.poll(); next != null; next = reports.poll()) {
             DatabaseKey key = next.key();
             Set<ByteBuffer> before = fields.get(key);
@@ -218,21 +218,21 @@ final class KeysInDoubt {
     }
 
     private static List<DatabaseKey> keysOf(int database, CommandWords words) {
-        List<DatabaseKey> its = new ArrayList<>();
+        List<DatabaseKey> commandKeys = new ArrayList<>();
         ReplicatedCommand command = ReplicatedCommand.of(words);
         if (command != null) {
             int other = EffectDecision.otherDatabase(command, words);
             for (int place : command.keys().of(words)) {
                 DatabaseKey key = DatabaseKey.of(database, words.bytes(place));
                 if (!key.isOwn()) {
-                    its.add(key);
+                    commandKeys.add(key);
                     if (other >= 0) {
-                        its.add(DatabaseKey.of(other, words.bytes(place)));
+                        commandKeys.add(DatabaseKey.of(other, words.bytes(place)));
                     }
                 }
             }
         }
-        return its;
+        return commandKeys;
     }
 
     boolean isEmpty() {
@@ -244,7 +244,7 @@ final class KeysInDoubt {
     }
 
     /** The target holds the stream up to this offset, except for the keys that are in doubt. */
-    void at(long offset) {
+    void appliedUpTo(long offset) {
         frontier = offset;
     }
 
@@ -267,17 +267,17 @@ final class KeysInDoubt {
     }
 
     /**
-     * Adds the keys that the target has stored, and marks the others as still to be stored.
+     * Adds the keys in doubt that the target has stored, and marks those that it lacks as still to be stored.
      *
-     * @param timesWereTrue whether keys could expire in the target before this
+     * @param timesWereTrue whether keys could expire in the target before this session
      */
-    void begin(List<DatabaseKey> remembered, boolean timesWereTrue) {
+    void begin(List<DatabaseKey> stored, boolean timesWereTrue) {
         renewalsMayHaveFailed = timesWereTrue;
-        Set<DatabaseKey> stored = Set.copyOf(remembered);
+        Set<DatabaseKey> inTarget = Set.copyOf(stored);
         unwritten.clear();
-        keys.keySet().stream().filter(key -> !stored.contains(key)).forEach(unwritten::add);
-        remembered.forEach(key -> keys.putIfAbsent(key, frontier));
-        take();
+        keys.keySet().stream().filter(key -> !inTarget.contains(key)).forEach(unwritten::add);
+        stored.forEach(key -> keys.putIfAbsent(key, frontier));
+        addReported();
     }
 
     /** Clears everything, for a new full copy. */
@@ -290,8 +290,8 @@ final class KeysInDoubt {
 
     /** Returns the keys that are not stored in the target yet, each only once. */
     List<DatabaseKey> unwritten() {
-        List<DatabaseKey> some = List.copyOf(unwritten);
+        List<DatabaseKey> added = List.copyOf(unwritten);
         unwritten.clear();
-        return some;
+        return added;
     }
 }

@@ -23,8 +23,8 @@ import java.util.Set;
 /** Translates between the source's keys and the target's, and asks the source where a mapping is ambiguous. Confined to one thread. */
 final class MappedKeys {
     /* If several databases become one, a write must not overwrite another database's key. The source can only say what it has now.
-     * That is enough: if the other database's key is gone by now, the stream still has its deletion. This check then finds the first
-     * key, or that is gone too. */
+     * That is enough: if the other database's key is gone by now, the stream still has its deletion. The check of that deletion then
+     * finds the first key, unless that is gone too. */
 
     private final SourceReader source;
     private final Selection selection;
@@ -84,10 +84,10 @@ final class MappedKeys {
     private void check(int database, List<byte[]> keys) throws RetryLaterException, InterruptedException {
         for (int other : selection.mergedWith(database)) {
             List<byte[]> elsewhere = source.existing(other, keys);
-            List<byte[]> twice = source.existing(database, elsewhere);
-            if (!twice.isEmpty()) {
+            List<byte[]> inBothDatabases = source.existing(database, elsewhere);
+            if (!inBothDatabases.isEmpty()) {
                 throw new OperatorNeededException("The copy stops, because "
-                        + KeyConflicts.inBoth(twice.get(0), database, other) + ". " + KeyMap.ADVICE);
+                        + KeyConflicts.inBoth(inBothDatabases.get(0), database, other) + ". " + KeyMap.ADVICE);
             }
             if (!elsewhere.isEmpty()) {
                 throw new DivergenceException("the " + DatabaseKey.of(database, elsewhere.get(0)) + " is in database "
@@ -101,12 +101,12 @@ final class MappedKeys {
         if (selection.map().isNone()) {
             return source.read(keys);
         }
-        List<DatabaseKey> there = new ArrayList<>();
+        List<DatabaseKey> sourceKeys = new ArrayList<>();
         for (DatabaseKey key : keys) {
-            there.add(atSource(key));
+            sourceKeys.add(atSource(key));
         }
         List<SourceReader.Value> values = new ArrayList<>();
-        for (SourceReader.Value value : source.read(there)) {
+        for (SourceReader.Value value : source.read(sourceKeys)) {
             DatabaseKey key = selection.atTarget(value.key());
             if (value.payload() == null && !atSource(key).equals(value.key())) {
                 throw new RetryLaterException("the " + key + " has appeared in another database");

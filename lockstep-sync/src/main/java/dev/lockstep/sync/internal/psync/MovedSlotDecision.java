@@ -17,7 +17,7 @@ enum MovedSlotDecision {
     APPLY_AFTER_FORMER_HOLDER,
     /** As above, and the move is complete: from then on the shard's stream covers the slot. */
     TAKE_OVER,
-    /** They only remove what is left of a slot that has moved away. */
+    /** The commands only remove leftover keys of a slot that has moved away. */
     SKIP,
     /** Nothing says in which order the streams have changed the slot, so only a new full copy helps. */
     ORDER_UNKNOWN;
@@ -34,7 +34,7 @@ enum MovedSlotDecision {
         /** The offset of each of those primaries, which its shard's copy must reach first. */
         Map<Integer, Long> offsets() {
             Map<Integer, Long> offsets = new HashMap<>();
-            theirs.forEach((other, seen) -> offsets.put(other, seen.position().offset()));
+            theirs.forEach((other, view) -> offsets.put(other, view.position().offset()));
             return offsets;
         }
     }
@@ -72,7 +72,10 @@ enum MovedSlotDecision {
         return offset <= givenAt ? ORDER_UNKNOWN : SKIP;
     }
 
-    /** A flush concerns the slots that the server had at that time. They are known only if its stream covers just those that it has now. */
+    /**
+     * A flush empties the slots that the server owned at that time. They are known only if no slot is moving, and the stream covers
+     * exactly the slots that the server owns now.
+     */
     static boolean mayFlush(SlotView mine, BitSet covered) {
         return mine.isAtRest() && mine.owned().equals(covered);
     }

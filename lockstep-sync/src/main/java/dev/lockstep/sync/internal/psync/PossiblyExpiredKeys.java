@@ -42,8 +42,8 @@ import org.jspecify.annotations.Nullable;
 final class PossiblyExpiredKeys {
     /* While a copy is behind, expiry times are written with grace. But a key from before has its true time, and may expire in the
      * target although the source has renewed it. So the target is asked about each key when the stream first names it. An existing
-     * key gets grace. A missing key may be new, and be created by this very command. Or it has expired in the target, and a command
-     * that adds to it at the source recreates it. If the source has not renewed that key, it expires there too, and the stream
+     * key gets grace. A missing key may be new, and be created by this very command. Or it has expired in the target, where a command
+     * that only adds to it at the source creates it anew. If the source has not renewed that key, it expires there too, and the stream
      * deletes it. So a missing key is in doubt only once it is renewed, or another key is computed from it. A key that a command
      * replaces as a whole equals the source's.
      *
@@ -58,12 +58,12 @@ final class PossiblyExpiredKeys {
     private final KeysInDoubt doubts;
     private final Selection selection;
     private final TargetShape shape;
-    private final KeyHashes known;
+    private final KeyHashes present;
     private final KeyHashes missing;
     private final Set<Integer> flushed = new HashSet<>();
     private final BitSet flushedSlots = new BitSet();
     private boolean allFlushed;
-    private @Nullable Set<DatabaseKey> graced;
+    private @Nullable Set<DatabaseKey> withGrace;
 
     /** @param onlyTheseHaveGrace whether no key has grace when it begins */
     PossiblyExpiredKeys(TargetNodes primaries, KeysInDoubt doubts, CopyContext context, boolean onlyTheseHaveGrace) {
@@ -71,21 +71,21 @@ final class PossiblyExpiredKeys {
         this.doubts = doubts;
         this.selection = context.selection();
         this.shape = context.shape();
-        this.known = context.newKeySet();
+        this.present = context.newKeySet();
         this.missing = context.newKeySet();
-        this.graced = onlyTheseHaveGrace ? new LinkedHashSet<>() : null;
+        this.withGrace = onlyTheseHaveGrace ? new LinkedHashSet<>() : null;
     }
 
     /**
      * Checks the keys of some units, before any of them is applied.
      *
-     * @param gracing whether existing keys get grace; false while the true times are being restored
+     * @param addsGrace whether existing keys get grace; false while the true times are being restored
      */
-    void look(List<Unit> units, boolean gracing) throws RetryLaterException, InterruptedException {
-        ask(units, gracing);
+    void check(List<Unit> units, boolean addsGrace) throws RetryLaterException, InterruptedException {
+        ask(units, addsGrace);
         for (Unit unit : units) {
             for (int i = 0; i < unit.count(); i++) {
-                CommandWords words = chosen(unit, i);
+                CommandWords words = selectedPart(unit, i);
                 ReplicatedCommand command = words == null ? null : ReplicatedCommand.of(words);
                 if (words != null && command != null && command.sentInstead() == null) {
                     follow(command, words, unit.database(i));
@@ -95,12 +95,12 @@ final class PossiblyExpiredKeys {
     }
 
     /** Asks the target about the keys that are named for the first time, including those that these units create. */
-    private void ask(List<Unit> units, boolean gracing) throws RetryLaterException, InterruptedException {
+    private void ask(List<Unit> units, boolean addsGrace) throws RetryLaterException, InterruptedException {
         Map<DatabaseKey, ServerConnection> asked = new LinkedHashMap<>();
         Set<DatabaseKey> replacedHere = new HashSet<>();
         for (Unit unit : units) {
             for (int i = 0; i < unit.count(); i++) {
-                CommandWords words = chosen(unit, i);
+                CommandWords words = selectedPart(unit, i);
                 if (words == null) {
                     continue;
                 }
@@ -129,31 +129,32 @@ final class PossiblyExpiredKeys {
         ServerConnection any = asked.values().iterator().next();
         ExpiryTimes expiries = any.expiries();
         long clock = expiries.clock(any);
-        List<CompletableFuture<Reply>> times = call(asked, key -> expiries.about(key.bytes()));
-        Map<DatabaseKey, ServerConnection> there = new LinkedHashMap<>();
-        List<Long> later = new ArrayList<>();
+        List<CompletableFuture<Reply>> times = sendAll(asked, key -> expiries.about(key.bytes()));
+        Map<DatabaseKey, ServerConnection> needGrace = new LinkedHashMap<>();
+        List<Long> timesWithGrace = new ArrayList<>();
         int at = 0;
         for (Map.Entry<DatabaseKey, ServerConnection> each : asked.entrySet()) {
             long time = expiries.of(each.getValue().await(times.get(at++), CommandWords.of(expiries.command())), clock);
-            if (gracing && time >= 0 && !ExpiryGrace.isGraced(time)) {
-                there.put(each.getKey(), each.getValue());
-                later.add(ExpiryGrace.graced(time));
+            if (addsGrace && time >= 0 && !ExpiryGrace.isGraced(time)) {
+                needGrace.put(each.getKey(), each.getValue());
+                timesWithGrace.add(ExpiryGrace.graced(time));
             }
             note(each.getKey(), time != -2);
         }
         int[] next = {0};
-        List<CompletableFuture<Reply>> set =
-                call(there, key -> CommandWords.of(PEXPIREAT, key.bytes(), ascii(Long.toString(later.get(next[0]++)))));
+        List<CompletableFuture<Reply>> set = sendAll(
+                needGrace,
+                key -> CommandWords.of(PEXPIREAT, key.bytes(), ascii(Long.toString(timesWithGrace.get(next[0]++)))));
         at = 0;
-        for (Map.Entry<DatabaseKey, ServerConnection> each : there.entrySet()) {
-            grace(each.getKey());
+        for (Map.Entry<DatabaseKey, ServerConnection> each : needGrace.entrySet()) {
+            noteGrace(each.getKey());
             if (each.getValue().await(set.get(at++), CommandWords.of(PEXPIREAT)).number(-2) == 0) {
                 note(each.getKey(), false); // it expired in between
             }
         }
     }
 
-    private List<CompletableFuture<Reply>> call(
+    private List<CompletableFuture<Reply>> sendAll(
             Map<DatabaseKey, ServerConnection> keys, Function<DatabaseKey, CommandWords> question) {
         List<CompletableFuture<Reply>> replies = new ArrayList<>();
         int database = 0;
@@ -167,18 +168,18 @@ final class PossiblyExpiredKeys {
             replies.add(last.send(question.apply(each.getKey())));
         }
         if (database != 0 && last != null) {
-            last.send(CommandWords.select(0)); // there are several databases on a single node only
+            last.send(CommandWords.select(0)); // only a single node has several databases
         }
         return replies;
     }
 
-    private void note(DatabaseKey key, boolean there) {
-        (there ? known : missing).add(key.database(), key.name().duplicate());
+    private void note(DatabaseKey key, boolean exists) {
+        (exists ? present : missing).add(key.database(), key.name().duplicate());
     }
 
     private boolean isKnown(DatabaseKey key) {
         return isFlushed(key.database(), key.name())
-                || known.contains(key.database(), key.name().duplicate())
+                || present.contains(key.database(), key.name().duplicate())
                 || missing.contains(key.database(), key.name().duplicate());
     }
 
@@ -193,7 +194,7 @@ final class PossiblyExpiredKeys {
     private boolean isMissing(int database, ByteBuffer name) {
         return !isFlushed(database, name)
                 && missing.contains(database, name.duplicate())
-                && !known.contains(database, name.duplicate());
+                && !present.contains(database, name.duplicate());
     }
 
     /** Updates what is known about the keys. Commands must come in stream order. */
@@ -227,17 +228,17 @@ final class PossiblyExpiredKeys {
         int other = EffectDecision.otherDatabase(command, words);
         for (int i = 0; i < keys.length; i++) {
             int place = keys[i];
-            boolean gives = reads && (i == 0 || command.span() == CrossSlotRule.COMPUTED);
+            boolean isInput = reads && (i == 0 || command.span() == CrossSlotRule.COMPUTED);
             if (replaced.contains(place)) {
-                known.add(database, words.view(place));
-            } else if ((renews || gives) && isMissing(database, words.view(place))) {
+                present.add(database, words.view(place));
+            } else if ((renews || isInput) && isMissing(database, words.view(place))) {
                 doubts.add(DatabaseKey.of(database, words.bytes(place)));
                 doubts.follow(database, words);
             }
             if (renews || moves) {
-                grace(DatabaseKey.of(database, words.bytes(place)));
+                noteGrace(DatabaseKey.of(database, words.bytes(place)));
                 if (other >= 0) {
-                    grace(DatabaseKey.of(other, words.bytes(place)));
+                    noteGrace(DatabaseKey.of(other, words.bytes(place)));
                 }
             }
         }
@@ -271,7 +272,7 @@ final class PossiblyExpiredKeys {
                 }
             }
             case PFMERGE -> {
-                // it adds to what is there
+                // it merges into its destination, and does not replace it
             }
             default -> {
                 if (command.span() == CrossSlotRule.COMPUTED && keys.length > 1) {
@@ -318,25 +319,25 @@ final class PossiblyExpiredKeys {
                 : command.keys().ifAny(words);
     }
 
-    /** What is left of a command where only some keys are copied; null for nothing. */
-    private @Nullable CommandWords chosen(Unit unit, int command) {
+    /** The part of a command that concerns the selected keys; null if there is none. */
+    private @Nullable CommandWords selectedPart(Unit unit, int command) {
         return SelectionDecision.of(unit.command(command), unit.database(command), selection)
                 .words();
     }
 
-    private void grace(DatabaseKey key) {
+    private void noteGrace(DatabaseKey key) {
         if (!selection.copies(key)) {
             return;
         }
-        Set<DatabaseKey> some = graced;
-        if (some != null && some.add(key) && some.size() > MOST_GRACED) {
-            graced = null;
+        Set<DatabaseKey> listed = withGrace;
+        if (listed != null && listed.add(key) && listed.size() > MOST_GRACED) {
+            withGrace = null;
         }
     }
 
     /** The keys that may have grace; null if any key may. */
     @Nullable
-    Set<DatabaseKey> graced() {
-        return graced;
+    Set<DatabaseKey> keysWithGrace() {
+        return withGrace;
     }
 }

@@ -20,7 +20,7 @@ final class Promptness {
         this(end, clock, USUAL);
     }
 
-    /** @param limit what counts as at once */
+    /** @param limit the longest delay that counts as prompt */
     Promptness(long end, LongSupplier clock, Duration limit) {
         this.limit = limit.toNanos();
         this.clock = clock;

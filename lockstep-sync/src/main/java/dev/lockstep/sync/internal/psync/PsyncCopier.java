@@ -56,7 +56,7 @@ public final class PsyncCopier implements SourceCopier {
         if (unknown == null) {
             begin(numbers);
         } else if (source.isSharded()) {
-            custody.lost(unknown);
+            custody.loseOrder(unknown);
         } else {
             throw new SyncException("The target was copied to from another source: " + unknown
                     + ". Delete its keys that begin with " + context.own().prefix() + " for a new full copy");
@@ -67,7 +67,7 @@ public final class PsyncCopier implements SourceCopier {
     }
 
     /** Removes all spools, and starts a full copy of each shard. No shard's copy may be running. */
-    void beginAfresh() {
+    void restartAll() {
         try {
             if (Files.isDirectory(spools)) {
                 Spool.remove(spools);
@@ -109,10 +109,10 @@ public final class PsyncCopier implements SourceCopier {
     /** Why the order between the shards' streams is not known any more; null if it is. */
     @Nullable
     String lostOrder() {
-        return custody.lost();
+        return custody.lostOrder();
     }
 
-    /** The copies without slots whose shards have left the source. */
+    /** The copies of shards that have given away all their slots and left the source. */
     List<ShardCopy> gone() {
         return all.stream()
                 .filter(copy -> source.shard(copy.shard()) == null
@@ -159,17 +159,17 @@ public final class PsyncCopier implements SourceCopier {
     }
 
     /**
-     * Whether the target follows every source shard, and holds what the source had written when that was first true.
+     * Whether every shard is live, and the target holds what the shard had written when this test first found it live.
      *
      * @param goals those offsets by shard, which the caller keeps between calls
      */
-    private static boolean reaches(List<SyncProgress.Lane> lanes, Map<String, Long> goals) {
-        boolean all = !lanes.isEmpty();
-        for (SyncProgress.Lane lane : lanes) {
-            if (lane.phase() == SyncProgress.Phase.LIVE && lane.trouble().isEmpty()) {
-                all &= lane.applied() >= goals.computeIfAbsent(lane.shard(), first -> lane.written());
+    private static boolean reaches(List<SyncProgress.Lane> progress, Map<String, Long> goals) {
+        boolean all = !progress.isEmpty();
+        for (SyncProgress.Lane shard : progress) {
+            if (shard.phase() == SyncProgress.Phase.LIVE && shard.trouble().isEmpty()) {
+                all &= shard.applied() >= goals.computeIfAbsent(shard.shard(), first -> shard.written());
             } else {
-                goals.remove(lane.shard());
+                goals.remove(shard.shard());
                 all = false;
             }
         }

@@ -39,7 +39,7 @@ enum ResumeDecision {
 
     /**
      * @param record null if the target has none
-     * @param appliedSince whether something of the stream was applied since the full copy of that record began
+     * @param appliedSince whether any of the stream was applied since the full copy of that record began
      */
     static ResumeDecision of(@Nullable ShardRecord record, Arrived arrived, boolean appliedSince) {
         boolean followed = record != null

@@ -10,7 +10,7 @@ import java.util.Set;
 /** Asks whether a shard imports whole slots at once, which {@code CLUSTER NODES} does not show. */
 final class RunningImports {
 
-    /** Valkey's question, and that of Redis. */
+    /** The command of Valkey, and that of Redis. */
     private static final List<CommandWords> QUESTIONS = List.of(
             CommandWords.of("CLUSTER", "GETSLOTMIGRATIONS"), CommandWords.of("CLUSTER", "MIGRATION", "STATUS", "ALL"));
 
@@ -18,8 +18,8 @@ final class RunningImports {
 
     private RunningImports() {}
 
-    /** False, too, if the primary does not know the question or refuses it. */
-    static boolean at(SourceNodes nodes, String shard) throws RetryLaterException, InterruptedException {
+    /** Also false if the primary knows neither command, or refuses them. */
+    static boolean existAt(SourceNodes nodes, String shard) throws RetryLaterException, InterruptedException {
         for (CommandWords question : QUESTIONS) {
             for (Reply move : nodes.of(shard).askOrError(question).elements()) {
                 if (isRunningImport(move)) {

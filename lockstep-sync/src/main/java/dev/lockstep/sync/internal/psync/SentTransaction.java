@@ -46,7 +46,7 @@ final class SentTransaction implements Consumer<Reply> {
     private final int replies;
 
     // Confined to the event loop.
-    private int seen;
+    private int received;
     private Reply.@Nullable Failure failure;
 
     SentTransaction(ApplyQueue.Transaction transaction, Outcome outcome) {
@@ -108,20 +108,20 @@ final class SentTransaction implements Consumer<Reply> {
         if (reply instanceof Reply.Failure refused && failure == null) {
             failure = refused;
         }
-        if (++seen < replies) {
+        if (++received < replies) {
             return;
         }
         Reply.Failure why = failure;
         if (why != null) {
             outcome.refused(this, why);
         } else if (reply instanceof Reply.Many many) {
-            judge(many.elements());
+            checkResults(many.elements());
         } else {
             outcome.refused(this, new Reply.Failure("ERR unexpected reply to EXEC: " + reply));
         }
     }
 
-    private void judge(List<Reply> results) {
+    private void checkResults(List<Reply> results) {
         if (results.size() != replies - 2) {
             outcome.diverged(this, "it had " + results.size() + " answers; expected " + (replies - 2));
             return;

@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
 /** The data that arrives from one source shard: its spool, and the source that fills it. Serves one {@link ShardCopy}. Thread-safe. */
 final class ShardArrival implements SourceListener, AutoCloseable {
 
-    /** How long the first byte of a snapshot is waited for. */
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    /** How long to wait for the first byte of a snapshot. */
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private final Spool spool;
     private final PsyncSource source;
@@ -35,7 +35,7 @@ final class ShardArrival implements SourceListener, AutoCloseable {
     /** Why the last snapshot did not arrive; empty once one has. Outlasts the start of the next try. */
     private volatile String snapshotTrouble = "";
 
-    private volatile boolean copying;
+    private volatile boolean snapshotArriving;
     private volatile @Nullable String stopped;
 
     /** @param source makes the source, with this object as its listener */
@@ -88,7 +88,7 @@ final class ShardArrival implements SourceListener, AutoCloseable {
             source.reconnect("a full copy is needed");
         }
         start();
-        return awaitCopy();
+        return awaitSnapshot();
     }
 
     private ResumeDecision.Arrived arrived(@Nullable ShardRecord record, @Nullable Generation now) {
@@ -121,8 +121,8 @@ final class ShardArrival implements SourceListener, AutoCloseable {
         }
     }
 
-    private synchronized Generation awaitCopy() throws RetryLaterException, InterruptedException {
-        for (long left = PATIENCE.toMillis(); left > 0; left -= 100) {
+    private synchronized Generation awaitSnapshot() throws RetryLaterException, InterruptedException {
+        for (long left = TIMEOUT.toMillis(); left > 0; left -= 100) {
             Generation now = spool.current();
             if (now != null && now.snapshot() != null) {
                 return now;
@@ -130,7 +130,7 @@ final class ShardArrival implements SourceListener, AutoCloseable {
             checkStopped();
             wait(100);
         }
-        throw new RetryLaterException("no snapshot has begun to arrive within " + PATIENCE.toSeconds() + " s"
+        throw new RetryLaterException("no snapshot has begun to arrive within " + TIMEOUT.toSeconds() + " s"
                 + (trouble.isEmpty() ? "" : ": " + trouble));
     }
 
@@ -150,7 +150,7 @@ final class ShardArrival implements SourceListener, AutoCloseable {
         }
     }
 
-    /** Whether the stream of what is being copied arrives just now, and not that of a newer snapshot. */
+    /** Whether the stream of the generation in use is arriving now, and not that of a newer snapshot. */
     boolean isStreaming() {
         return source.state() instanceof SourceState.Streaming now && now.generation() == used;
     }
@@ -160,7 +160,7 @@ final class ShardArrival implements SourceListener, AutoCloseable {
         return source.state() instanceof SourceState.Waiting;
     }
 
-    /** The history of what arrives; empty before anything is copied. */
+    /** The replication id of the generation in use; empty before there is one. */
     String history() {
         Generation now = used;
         return now == null ? "" : now.history();
@@ -181,13 +181,13 @@ final class ShardArrival implements SourceListener, AutoCloseable {
             Generation generation, @Nullable Generation former, NodeAddress node, String why) {
         refused = former == null ? refused : former;
         trouble = "";
-        copying = true;
+        snapshotArriving = true;
         notifyAll();
     }
 
     @Override
     public void snapshotArrived(Generation generation) {
-        copying = false;
+        snapshotArriving = false;
         snapshotTrouble = "";
     }
 
@@ -199,8 +199,8 @@ final class ShardArrival implements SourceListener, AutoCloseable {
     @Override
     public void disconnected(String why) {
         trouble = why;
-        if (copying) {
-            copying = false;
+        if (snapshotArriving) {
+            snapshotArriving = false;
             snapshotTrouble = why;
         }
     }

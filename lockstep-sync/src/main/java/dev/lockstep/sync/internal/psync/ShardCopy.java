@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
  *
  * <pre>
  * COPY      → CATCH_UP   the snapshot has been copied, and the keys that it lacks are removed
- * CATCH_UP  → LIVE       see {@link CatchUp}, also for BEHIND
+ * CATCH_UP  → LIVE       see {@link LiveDecision}, also for BEHIND
  * any       → DIVERGED   a key that is known to differ cannot be copied by itself
  * any       → COPY       the source, or the spool, cannot continue from the target's offset; the target has diverged
  * </pre>
@@ -43,7 +43,7 @@ final class ShardCopy extends CopyThread {
     private static final Logger LOG = LoggerFactory.getLogger(ShardCopy.class);
     private static final int MOST_DIVERGENCES = 3;
 
-    private final int lane;
+    private final int shardNumber;
     private final String shard;
     private final ServerAccess access;
     private final ShardArrival source;
@@ -60,7 +60,7 @@ final class ShardCopy extends CopyThread {
 
     private int divergences;
 
-    private final StreamFollower.Owner following = new StreamFollower.Owner() {
+    private final StreamFollower.Owner followerOwner = new StreamFollower.Owner() {
         @Override
         public boolean isStopped() {
             return ShardCopy.this.isStopped();
@@ -72,26 +72,26 @@ final class ShardCopy extends CopyThread {
         }
 
         @Override
-        public void equal() {
+        public void inStep() {
             divergences = 0;
         }
     };
 
     /**
-     * @param lane the number of the shard's record in the target
-     * @param source this object closes it
+     * @param shardNumber the number of the shard's record in the target
+     * @param source is closed by {@link #release}
      * @param custody null if the source has no slots
      */
     ShardCopy(
-            int lane,
+            int shardNumber,
             String shard,
             ServerAccess access,
             ShardArrival source,
             CopyContext context,
             CopyEvents events,
             @Nullable Custody custody) {
-        super("lockstep-copy-" + lane, "Source shard " + lane);
-        this.lane = lane;
+        super("lockstep-copy-" + shardNumber, "Source shard " + shardNumber);
+        this.shardNumber = shardNumber;
         this.shard = shard;
         this.access = access;
         this.source = source;
@@ -103,7 +103,7 @@ final class ShardCopy extends CopyThread {
     }
 
     int number() {
-        return lane;
+        return shardNumber;
     }
 
     String shard() {
@@ -126,7 +126,7 @@ final class ShardCopy extends CopyThread {
         });
     }
 
-    /** Reports why the stopped copy does not begin again yet. */
+    /** Reports why this copy, which has been stopped, is not restarted yet. */
     void hindered(String why) {
         progress.phase(ShardRecord.Phase.DIVERGED);
         setback(why);
@@ -157,7 +157,7 @@ final class ShardCopy extends CopyThread {
             super.ended(new OperatorNeededException(String.valueOf(why.getMessage()), why));
         } else {
             setback(String.valueOf(why.getMessage()));
-            custody.lost(String.valueOf(why.getMessage()));
+            custody.loseOrder(String.valueOf(why.getMessage()));
         }
     }
 
@@ -166,38 +166,38 @@ final class ShardCopy extends CopyThread {
         try (TargetNodes primaries = context.connect();
                 SourceNodes nodes = newNodes()) {
             CopySession session =
-                    CopySession.open(lane, source, reader, context, primaries, this::ownedSlots, progress);
+                    CopySession.open(shardNumber, source, reader, context, primaries, this::ownedSlots, progress);
             TargetStore store = session.store();
-            ShardRecord record = store.record(lane);
+            ShardRecord record = store.record(shardNumber);
             if (record != null && diverged.get() != null) {
-                giveUp(store, record);
-                record = store.record(lane);
+                markDiverged(store, record);
+                record = store.record(shardNumber);
             }
             try {
-                goOn(session, record, custody == null ? null : gate(session, custody, nodes));
+                resume(session, record, custody == null ? null : newGate(session, custody, nodes));
             } catch (DivergenceException e) {
                 diverged.compareAndSet(null, e.getMessage());
                 progress.phase(ShardRecord.Phase.DIVERGED);
-                ShardRecord now = store.record(lane);
+                ShardRecord now = store.record(shardNumber);
                 if (now != null) {
-                    giveUp(store, now);
+                    markDiverged(store, now);
                 } else {
                     diverged.set(null); // the target has no record to invalidate
                 }
                 throw new RetryLaterException("the copy differs: " + e.getMessage());
             }
         } catch (IOException e) {
-            throw CopySession.unusableSpool(lane, e);
+            throw CopySession.unusableSpool(shardNumber, e);
         } finally {
             forbidInterrupt();
             if (custody != null) {
-                custody.applied(lane, -1, true);
+                custody.applied(shardNumber, -1, true);
             }
         }
     }
 
-    private ShardGate gate(CopySession session, Custody custody, SourceNodes nodes) {
-        return new ShardGate(lane, custody, nodes, source, progress, context::now, generation -> {
+    private ShardGate newGate(CopySession session, Custody custody, SourceNodes nodes) {
+        return new ShardGate(shardNumber, custody, nodes, source, progress, context::now, generation -> {
             if (isStopped()) {
                 throw new RetryLaterException("it is being stopped");
             }
@@ -206,86 +206,87 @@ final class ShardCopy extends CopyThread {
     }
 
     /** Marks the record as diverged, which forces a new full copy. */
-    private void giveUp(TargetStore store, ShardRecord record) throws RetryLaterException, InterruptedException {
+    private void markDiverged(TargetStore store, ShardRecord record) throws RetryLaterException, InterruptedException {
         String why = String.valueOf(diverged.get());
         store.write(record.in(ShardRecord.Phase.DIVERGED));
         diverged.set(null);
         if (++divergences > MOST_DIVERGENCES) {
-            throw new OperatorNeededException("Source shard " + lane + " was copied from scratch " + MOST_DIVERGENCES
-                    + " times, and differs again: " + why + ". Does somebody else write to the target?");
+            throw new OperatorNeededException(
+                    "Source shard " + shardNumber + " was copied from scratch " + MOST_DIVERGENCES
+                            + " times, and differs again: " + why + ". Does somebody else write to the target?");
         }
-        LOG.warn("Source shard {} is copied anew: {}", lane, why);
+        LOG.warn("Source shard {} is copied anew: {}", shardNumber, why);
     }
 
-    /** @param atGate null if the source has no slots */
-    private void goOn(CopySession session, @Nullable ShardRecord latest, @Nullable ShardGate atGate)
+    /** @param gate null if the source has no slots */
+    private void resume(CopySession session, @Nullable ShardRecord latest, @Nullable ShardGate gate)
             throws RetryLaterException, InterruptedException, IOException {
         TargetStore store = session.store();
-        ShardRecord remembered = latest;
+        ShardRecord stored = latest;
         if (latest == null || latest.phase() == ShardRecord.Phase.DIVERGED) {
             session.evictions().awaitEnd(); // before the source makes a snapshot
         } else {
             session.evictions().check();
-            remembered = store.watch(latest).check();
+            stored = store.watch(latest).check();
         }
-        ShardRecordWriter memory = new ShardRecordWriter(session, remembered);
-        if (atGate != null) {
-            atGate.remembers(memory);
+        ShardRecordWriter recordWriter = new ShardRecordWriter(session, stored);
+        if (gate != null) {
+            gate.setRecordWriter(recordWriter);
         }
-        SlotTakeover owning = atGate == null || ownedSlots().isEmpty() ? null : atGate.takeover();
-        if (owning != null && (remembered == null || remembered.phase() == ShardRecord.Phase.DIVERGED)) {
-            owning.checkRest(); // before the source makes a snapshot
-        } else if (atGate != null && remembered == null) {
-            atGate.takeover().checkNoImport();
+        SlotTakeover takeover = gate == null || ownedSlots().isEmpty() ? null : gate.takeover();
+        if (takeover != null && (stored == null || stored.phase() == ShardRecord.Phase.DIVERGED)) {
+            takeover.checkSlotsStable(); // before the source makes a snapshot
+        } else if (gate != null && stored == null) {
+            gate.takeover().checkNoImport();
         }
         allowInterrupt();
-        Map<Integer, Long> applied = remembered == null ? Map.of() : store.checkpoints(remembered);
+        Map<Integer, Long> applied = stored == null ? Map.of() : store.checkpoints(stored);
         ShardArrival.Resumed resumed = source.resume(
-                remembered,
+                stored,
                 applied.values().stream().mapToLong(Long::longValue).max().orElse(-1));
         Generation generation = resumed.generation();
         ShardFullCopy full = new ShardFullCopy(session, generation);
         if (resumed.how().startsOver()) {
-            if (owning != null) {
-                owning.checkRest();
+            if (takeover != null) {
+                takeover.checkSlotsStable();
             }
-            full.begin(remembered, memory, doubts);
+            full.begin(stored, recordWriter, doubts);
         }
         source.use(generation);
-        if (atGate != null) {
-            atGate.reads(generation);
+        if (gate != null) {
+            gate.setGeneration(generation);
         }
         try {
-            if (memory.phase() == ShardRecord.Phase.COPY) {
-                if (atGate == null || owning != null) {
-                    full.run(memory, atGate == null ? null : ownedSlots());
+            if (recordWriter.phase() == ShardRecord.Phase.COPY) {
+                if (gate == null || takeover != null) {
+                    full.run(recordWriter, gate == null ? null : ownedSlots());
                 } else {
-                    BitSet taken = join(session, memory, atGate);
-                    full.run(memory, taken);
-                    atGate.takeover().checkKept(taken);
+                    BitSet taken = join(session, recordWriter, gate);
+                    full.run(recordWriter, taken);
+                    gate.takeover().checkKept(taken);
                 }
             }
             forbidInterrupt();
-            new StreamFollower(session, memory, generation, atGate, following).run(doubts);
+            new StreamFollower(session, recordWriter, generation, gate, followerOwner).run(doubts);
         } catch (IOException e) {
             throw session.unreadable(generation, e);
         }
     }
 
     /** Prepares the target for the snapshot of a new shard, and returns the slots that the shard owns or imports. */
-    private BitSet join(CopySession session, ShardRecordWriter memory, ShardGate atGate)
+    private BitSet join(CopySession session, ShardRecordWriter recordWriter, ShardGate gate)
             throws RetryLaterException, InterruptedException {
-        SlotView slots = atGate.takeover().join();
-        if (memory.record().copiedTo() == 0 && !slots.owned().isEmpty()) {
-            // Redis replicates no removal of the keys that it has moved at once, and the new owner may have deleted
-            // some since.
+        SlotView slots = gate.takeover().join();
+        if (recordWriter.record().copiedTo() == 0 && !slots.owned().isEmpty()) {
+            // After it has moved whole slots at once, Redis does not replicate the removal of their keys.
+            // So the target still has them all, although the new owner may have deleted some since.
             new Sweep(session.primaries(), slots.owned(), context.selection()).all(-1);
         }
         return slots.taken();
     }
 
-    /** The slots that are the lane's now; all if the source has none. */
+    /** The slots that the shard's stream covers now; all if the source has none. */
     private BitSet ownedSlots() {
-        return custody == null ? SlotSets.all() : custody.slots(lane);
+        return custody == null ? SlotSets.all() : custody.slots(shardNumber);
     }
 }

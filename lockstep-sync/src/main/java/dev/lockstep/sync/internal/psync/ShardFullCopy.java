@@ -45,11 +45,11 @@ final class ShardFullCopy {
     /**
      * Checks that the snapshot may replace the target's keys, and records in the target that a new full copy has begun.
      *
-     * @param remembered null if the target has no record of the shard
+     * @param stored null if the target has no record of the shard
      */
-    void begin(@Nullable ShardRecord remembered, ShardRecordWriter memory, KeysInDoubt doubts)
+    void begin(@Nullable ShardRecord stored, ShardRecordWriter recordWriter, KeysInDoubt doubts)
             throws RetryLaterException, InterruptedException {
-        new SnapshotChecks(session, generation).run(remembered);
+        new SnapshotChecks(session, generation).run(stored);
         session.evictions().begin();
         StreamStart origin = generation.origin();
         ShardRecord begun = new ShardRecord(
@@ -64,7 +64,7 @@ final class ShardFullCopy {
                 generation.id(),
                 SlotRange.of(session.slots().get()));
         session.store().watch(begun).write();
-        memory.write(begun);
+        recordWriter.write(begun);
         doubts.forgetAll();
         DoubtStore former = session.doubtStore();
         former.forget(former.read());
@@ -72,13 +72,13 @@ final class ShardFullCopy {
     }
 
     /**
-     * Resumes from the recorded mark.
+     * Copies the snapshot from the position that the shard's record has.
      *
-     * @param taken the slots whose keys count; null if the source has no slots
+     * @param ownSlots the slots whose keys are copied; null if the source has no slots
      */
-    void run(ShardRecordWriter memory, @Nullable BitSet taken)
+    void run(ShardRecordWriter recordWriter, @Nullable BitSet ownSlots)
             throws RetryLaterException, InterruptedException, IOException {
-        ShardRecord record = memory.record();
+        ShardRecord record = recordWriter.record();
         session.progress().phase(record.phase());
         SnapshotFile snapshot = generation.snapshot();
         if (snapshot == null) {
@@ -95,16 +95,20 @@ final class ShardFullCopy {
                 context.losses(),
                 context.leftOut());
         // An empty target will have no keys to remove.
-        Seen seen = new Seen(
-                copy, snapshot, memory, taken, session.sweep().findsNothing() ? null : context.newBoundedKeySet());
-        carry(copy, snapshot, record.copiedTo(), seen);
+        Observer observer = new Observer(
+                copy,
+                snapshot,
+                recordWriter,
+                ownSlots,
+                session.sweep().findsNothing() ? null : context.newBoundedKeySet());
+        copyFrom(copy, snapshot, record.copiedTo(), observer);
         copy.facts().leftOut().forEach(type -> context.leftOut().accept(ModuleData.leftOut(type)));
         session.progress().snapshot(snapshot.length(), snapshot.length(), copy.keys());
-        KeyHashes present = seen.present;
+        KeyHashes present = observer.present;
         if (present != null) {
             session.sweep().allBut(present);
             while (present.nextPart()) {
-                new SnapshotKeys(snapshot).forEach(seen::present);
+                new SnapshotKeys(snapshot).forEach(observer::present);
                 session.sweep().allBut(present);
             }
         }
@@ -112,60 +116,60 @@ final class ShardFullCopy {
             context.libraries()
                     .copied(
                             session.shardNumber(),
-                            seen.libraries,
+                            observer.libraries,
                             session.primaries().connections());
         }
         // A replica's stream does not say which database is selected where it begins; its snapshot does.
         int database = (int) Math.max(0, copy.facts().number("repl-stream-db", 0));
-        memory.writeSafely(record.copiedTo(0)
+        recordWriter.writeSafely(record.copiedTo(0)
                 .at(record.history(), record.offset(), database)
                 .in(ShardRecord.Phase.CATCH_UP));
     }
 
-    private void carry(SnapshotCopy copy, SnapshotFile snapshot, long mark, Seen seen)
+    private void copyFrom(SnapshotCopy copy, SnapshotFile snapshot, long mark, Observer observer)
             throws RetryLaterException, InterruptedException, IOException {
         try {
-            copy.run(mark, seen);
+            copy.run(mark, observer);
         } catch (TargetRefusedException e) {
             throw new OperatorNeededException(
                     new SnapshotKeys(snapshot).refusalAt(e.place(), String.valueOf(e.getMessage())), e);
         } catch (OperatorNeededException e) {
-            throw session.giveUp(generation, e);
+            throw session.discardSnapshot(generation, e);
         }
     }
 
-    /** Collects the keys and libraries of the snapshot. */
-    private final class Seen implements SnapshotCopy.Watch {
+    /** Collects the keys and libraries of the snapshot, and records how far it has been copied. */
+    private final class Observer implements SnapshotCopy.Watch {
         private final SnapshotCopy copy;
         private final SnapshotFile snapshot;
-        private final ShardRecordWriter memory;
-        private final @Nullable BitSet taken;
+        private final ShardRecordWriter recordWriter;
+        private final @Nullable BitSet ownSlots;
         private final @Nullable KeyHashes present;
         private final Set<@Nullable String> libraries = new HashSet<>();
         private long writtenAt = context.now();
 
-        Seen(
+        Observer(
                 SnapshotCopy copy,
                 SnapshotFile snapshot,
-                ShardRecordWriter memory,
-                @Nullable BitSet taken,
+                ShardRecordWriter recordWriter,
+                @Nullable BitSet ownSlots,
                 @Nullable KeyHashes present) {
             this.copy = copy;
             this.snapshot = snapshot;
-            this.memory = memory;
-            this.taken = taken;
+            this.recordWriter = recordWriter;
+            this.ownSlots = ownSlots;
             this.present = present;
         }
 
         @Override
         public boolean present(int database, ByteBuffer key) {
             // Leftover keys of a slot that the shard does not own are not its data.
-            boolean isTaken = taken == null || taken.get(KeySlot.of(key));
-            if (isTaken && present != null) {
-                DatabaseKey there = context.selection().atTarget(new DatabaseKey(database, key));
-                present.add(there.database(), there.name());
+            boolean isInOwnSlot = ownSlots == null || ownSlots.get(KeySlot.of(key));
+            if (isInOwnSlot && present != null) {
+                DatabaseKey atTarget = context.selection().atTarget(new DatabaseKey(database, key));
+                present.add(atTarget.database(), atTarget.name());
             }
-            return isTaken;
+            return isInOwnSlot;
         }
 
         @Override
@@ -181,7 +185,7 @@ final class ShardFullCopy {
             session.check(generation);
             session.progress().snapshot(place, snapshot.length(), copy.keys());
             if (context.now() - writtenAt > MARK_EVERY) {
-                memory.writeSafely(memory.record().copiedTo(place));
+                recordWriter.writeSafely(recordWriter.record().copiedTo(place));
                 writtenAt = context.now();
             }
         }

@@ -12,17 +12,20 @@ import java.util.Objects;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Connects one lane to the {@link Custody} of slots, and does the lane's work while units wait at its gate. Confined to one thread. */
-final class ShardGate implements SlotTakeover.Keeping, SlotImports.Lane {
+/**
+ * Connects one shard's copy to the {@link Custody} of slots, and keeps its checks and its progress going while a unit waits for
+ * another shard. Confined to one thread.
+ */
+final class ShardGate implements SlotTakeover.Copy, SlotImports.Copy {
 
-    /** Throws if the lane must stop. */
+    /** Throws if the shard's copy must stop. */
     @FunctionalInterface
     interface Check {
         /** @param generation from which it copies; null if it has not begun */
         void check(@Nullable Generation generation) throws RetryLaterException;
     }
 
-    private final int lane;
+    private final int shardNumber;
     private final Custody custody;
     private final SlotTakeover takeover;
     private final SlotGate gate;
@@ -34,10 +37,10 @@ final class ShardGate implements SlotTakeover.Keeping, SlotImports.Lane {
     private @Nullable StreamCopy copy;
     private @Nullable Planner planner;
     private @Nullable CatchUp catchUp;
-    private @Nullable ShardRecordWriter memory;
+    private @Nullable ShardRecordWriter recordWriter;
 
     ShardGate(
-            int lane,
+            int shardNumber,
             Custody custody,
             SourceNodes nodes,
             ShardArrival source,
@@ -47,11 +50,11 @@ final class ShardGate implements SlotTakeover.Keeping, SlotImports.Lane {
         this.progress = progress;
         this.source = source;
         this.clock = clock;
-        this.lane = lane;
+        this.shardNumber = shardNumber;
         this.custody = custody;
         this.check = check;
-        this.takeover = new SlotTakeover(lane, custody, nodes, clock, this);
-        this.gate = new SlotGate(lane, custody, nodes, clock, takeover, new SlotImports(this));
+        this.takeover = new SlotTakeover(shardNumber, custody, nodes, clock, this);
+        this.gate = new SlotGate(shardNumber, custody, nodes, clock, takeover, new SlotImports(this));
     }
 
     SlotGate gate() {
@@ -75,21 +78,21 @@ final class ShardGate implements SlotTakeover.Keeping, SlotImports.Lane {
 
     @Override
     public boolean has(int slot) {
-        return custody.holder(slot) == lane;
+        return custody.holder(slot) == shardNumber;
     }
 
-    void remembers(ShardRecordWriter by) {
-        memory = by;
+    void setRecordWriter(ShardRecordWriter recordWriter) {
+        this.recordWriter = recordWriter;
     }
 
-    void reads(Generation from) {
-        generation = from;
+    void setGeneration(Generation generation) {
+        this.generation = generation;
     }
 
-    void streams(StreamCopy by, Planner withTimes, CatchUp at) {
-        catchUp = at;
-        copy = by;
-        planner = withTimes;
+    void setStream(StreamCopy copy, Planner planner, CatchUp catchUp) {
+        this.catchUp = catchUp;
+        this.copy = copy;
+        this.planner = planner;
     }
 
     @Override
@@ -97,15 +100,15 @@ final class ShardGate implements SlotTakeover.Keeping, SlotImports.Lane {
         check.check(generation);
         publish();
         if (copy != null && generation != null) {
-            // The lag grows while the lane waits.
+            // The lag grows while the copy waits.
             progress.stream(copy.heldUpTo(), copy.frontier(), generation.end(), copy.units());
         }
     }
 
-    /** Publishes this lane's progress to the other lanes. */
+    /** Shows this copy's progress to the copies of the other shards. */
     void publish() {
         if (copy != null) {
-            custody.applied(lane, copy.frontier(), memory == null || !memory.isLive());
+            custody.applied(shardNumber, copy.frontier(), recordWriter == null || !recordWriter.isLive());
         }
     }
 
@@ -115,16 +118,16 @@ final class ShardGate implements SlotTakeover.Keeping, SlotImports.Lane {
     }
 
     @Override
-    public boolean isGraceful() {
-        return planner == null || planner.isGraceful();
+    public boolean delaysExpiry() {
+        return planner == null || planner.delaysExpiry();
     }
 
     @Override
-    public void gained(BitSet slots, boolean late) throws RetryLaterException, InterruptedException {
-        if (memory != null) {
-            memory.gained(slots, late);
-            if (late && catchUp != null) {
-                catchUp.again();
+    public void gained(BitSet slots, boolean mayHaveGrace) throws RetryLaterException, InterruptedException {
+        if (recordWriter != null) {
+            recordWriter.gained(slots, mayHaveGrace);
+            if (mayHaveGrace && catchUp != null) {
+                catchUp.restoreTimesAgain();
             }
         }
     }

@@ -56,53 +56,53 @@ record ShardNumbers(
         if (records.isEmpty()) {
             return fresh(shards);
         }
-        Map<ShardRecord, Shard> known = new LinkedHashMap<>();
+        Map<ShardRecord, Shard> matched = new LinkedHashMap<>();
         for (ShardRecord record : records) {
             shards.stream()
-                    .filter(shard -> !known.containsValue(shard)
+                    .filter(shard -> !matched.containsValue(shard)
                             && Shards.histories(shard).contains(record.history()))
                     .findFirst()
-                    .ifPresent(shard -> known.put(record, shard));
+                    .ifPresent(shard -> matched.put(record, shard));
         }
-        for (Likeness each : likenesses(shards, records)) {
-            if (!known.containsKey(each.record()) && !known.containsValue(each.shard())) {
-                known.put(each.record(), each.shard());
+        for (SharedSlots each : sharedSlots(shards, records)) {
+            if (!matched.containsKey(each.record()) && !matched.containsValue(each.shard())) {
+                matched.put(each.record(), each.shard());
             }
         }
         for (ShardRecord record : records) {
-            if (!known.containsKey(record) && !record.slots().isEmpty()) {
+            if (!matched.containsKey(record) && !record.slots().isEmpty()) {
                 return fresh(shards, "the source has forgotten the shard that had the slots " + text(record.slots()));
             }
         }
         Map<Integer, Shard> numbered = new TreeMap<>();
-        known.forEach((record, shard) -> numbered.put(record.shardNumber(), shard));
+        matched.forEach((record, shard) -> numbered.put(record.shardNumber(), shard));
         int next = 1;
         for (Shard shard : shards) {
-            if (!known.containsValue(shard) && !shard.slots().isEmpty()) {
+            if (!matched.containsValue(shard) && !shard.slots().isEmpty()) {
                 while (numbered.containsKey(next)) {
                     next++;
                 }
                 numbered.put(next, shard);
             }
         }
-        return claimed(shards, numbered, known.keySet());
+        return assignSlots(shards, numbered, matched.keySet());
     }
 
     /** How many slots a shard and a record have in common. */
-    private record Likeness(ShardRecord record, Shard shard, int slots) {}
+    private record SharedSlots(ShardRecord record, Shard shard, int slots) {}
 
-    private static List<Likeness> likenesses(List<Shard> shards, List<ShardRecord> records) {
-        List<Likeness> all = new ArrayList<>();
+    private static List<SharedSlots> sharedSlots(List<Shard> shards, List<ShardRecord> records) {
+        List<SharedSlots> all = new ArrayList<>();
         for (ShardRecord record : records) {
             for (Shard shard : shards) {
                 BitSet common = SlotRange.toSet(shard.slots());
                 common.and(SlotRange.toSet(record.slots()));
                 if (!common.isEmpty()) {
-                    all.add(new Likeness(record, shard, common.cardinality()));
+                    all.add(new SharedSlots(record, shard, common.cardinality()));
                 }
             }
         }
-        all.sort(Comparator.comparingInt(Likeness::slots).reversed());
+        all.sort(Comparator.comparingInt(SharedSlots::slots).reversed());
         return all;
     }
 
@@ -111,10 +111,11 @@ record ShardNumbers(
     }
 
     /**
-     * Assigns each slot. A lane that takes over a slot records it first. The former holder's record lists it too for a while, but
-     * only as long as the slot stays with the new holder.
+     * Assigns each slot to the shard whose record lists it. A copy that takes over a slot records it at once, and the former holder's
+     * record lists it too for a while. If two records list a slot, its present owner must be one of them.
      */
-    private static ShardNumbers claimed(List<Shard> shards, Map<Integer, Shard> numbered, Set<ShardRecord> records) {
+    private static ShardNumbers assignSlots(
+            List<Shard> shards, Map<Integer, Shard> numbered, Set<ShardRecord> records) {
         Map<Integer, BitSet> slots = new HashMap<>();
         numbered.keySet().forEach(number -> slots.put(number, new BitSet()));
         for (int slot = 0; slot < KeySlot.COUNT; slot++) {
@@ -128,9 +129,9 @@ record ShardNumbers(
             if (claims.size() > 1 && (owner == null || !claims.contains(owner))) {
                 return fresh(shards, "slot " + slot + " moved between shards while sync was not watching");
             }
-            Integer its = claims.size() == 1 ? claims.get(0) : owner;
-            if (its != null) {
-                slots.getOrDefault(its, new BitSet()).set(slot);
+            Integer holder = claims.size() == 1 ? claims.get(0) : owner;
+            if (holder != null) {
+                slots.getOrDefault(holder, new BitSet()).set(slot);
             }
         }
         return new ShardNumbers(numbered, slots, null);

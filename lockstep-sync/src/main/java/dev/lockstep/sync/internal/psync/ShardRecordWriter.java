@@ -46,13 +46,13 @@ final class ShardRecordWriter {
         session.replicated().await(session.context()::now);
     }
 
-    /** Records slots that have moved to the shard. */
-    void gained(BitSet more, boolean late) throws RetryLaterException, InterruptedException {
+    /** Records slots that have moved to the shard. If their keys may have grace, the shard is no longer live. */
+    void gained(BitSet more, boolean mayHaveGrace) throws RetryLaterException, InterruptedException {
         ShardRecord before = record;
         if (before != null) {
             BitSet all = session.slots().get();
             all.or(more);
-            write(late && isLive() ? before.in(ShardRecord.Phase.BEHIND) : before, all);
+            write(mayHaveGrace && isLive() ? before.in(ShardRecord.Phase.BEHIND) : before, all);
         }
     }
 

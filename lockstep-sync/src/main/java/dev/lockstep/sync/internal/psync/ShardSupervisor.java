@@ -23,18 +23,18 @@ import org.slf4j.LoggerFactory;
 final class ShardSupervisor {
 
     private static final Logger LOG = LoggerFactory.getLogger(ShardSupervisor.class);
-    private static final long LOOK_MILLIS = 300;
-    private static final long REST_NANOS = TimeUnit.SECONDS.toNanos(3);
+    private static final long POLL_MILLIS = 300;
+    private static final long STABLE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-    private final PsyncCopier copies;
+    private final PsyncCopier copier;
     private final ServerAccess source;
     private final CopyContext context;
     private final Thread thread;
     private volatile @Nullable RuntimeException failure;
 
-    ShardSupervisor(PsyncCopier copies, ServerAccess source, CopyContext context) {
+    ShardSupervisor(PsyncCopier copier, ServerAccess source, CopyContext context) {
         this.source = source;
-        this.copies = copies;
+        this.copier = copier;
         this.context = context;
         this.thread = new Thread(this::watch, "lockstep-source-watch");
         thread.setDaemon(true);
@@ -47,8 +47,8 @@ final class ShardSupervisor {
     private void watch() {
         try {
             while (true) {
-                Thread.sleep(LOOK_MILLIS);
-                String lost = copies.lostOrder();
+                Thread.sleep(POLL_MILLIS);
+                String lost = copier.lostOrder();
                 if (lost != null) {
                     startOver(lost);
                 }
@@ -62,16 +62,16 @@ final class ShardSupervisor {
         }
     }
 
-    /** A shard without slots may be about to become another one's replica. */
+    /** Starts a copy for each new shard that owns or imports slots. One without any may be about to become a replica. */
     private void joinNew() throws InterruptedException {
         for (Shard shard : source.shards()) {
-            if (!copies.has(shard) && (!shard.slots().isEmpty() || takesSome(shard))) {
-                copies.join(shard);
+            if (!copier.has(shard) && (!shard.slots().isEmpty() || hasOpenSlots(shard))) {
+                copier.join(shard);
             }
         }
     }
 
-    private boolean takesSome(Shard shard) throws InterruptedException {
+    private boolean hasOpenSlots(Shard shard) throws InterruptedException {
         try (SourceNodes nodes = new SourceNodes(source, ServerAccess.READER, context.timeout())) {
             return !nodes.view(shard.name()).slots().isAtRest();
         } catch (RetryLaterException | SlotsMovedException e) {
@@ -82,11 +82,11 @@ final class ShardSupervisor {
 
     /** Removes the copies of shards that gave away all their slots and left. */
     private void retire() throws InterruptedException {
-        for (ShardCopy copy : copies.gone()) {
+        for (ShardCopy copy : copier.gone()) {
             try (TargetNodes primaries = context.connect()) {
                 copy.stopNow();
                 new TargetStore(primaries).forget(copy.number());
-                copies.remove(copy);
+                copier.remove(copy);
             } catch (RetryLaterException e) {
                 LOG.info("Source shard {} is to be forgotten: {}", copy.number(), e.getMessage());
             }
@@ -95,15 +95,16 @@ final class ShardSupervisor {
 
     private void startOver(String why) throws InterruptedException {
         LOG.warn("All source shards get a new full copy: {}", why);
-        copies.stopAll();
-        copies.hindered("a new full copy begins, since " + why);
-        while (!isForgotten() || !isAtRest()) {
-            Thread.sleep(LOOK_MILLIS);
+        copier.stopAll();
+        copier.hindered("a new full copy begins, since " + why);
+        while (!deleteRecords() || !slotsAreStable()) {
+            Thread.sleep(POLL_MILLIS);
         }
-        copies.beginAfresh();
+        copier.restartAll();
     }
 
-    private boolean isForgotten() throws InterruptedException {
+    /** Returns false if the target cannot be reached now. */
+    private boolean deleteRecords() throws InterruptedException {
         try (TargetNodes primaries = context.connect()) {
             new TargetStore(primaries).forgetAll();
             return true;
@@ -114,16 +115,16 @@ final class ShardSupervisor {
     }
 
     /** Whether no slot has moved for a while, and each primary agrees with the topology. */
-    private boolean isAtRest() throws InterruptedException {
+    private boolean slotsAreStable() throws InterruptedException {
         try (SourceNodes nodes = new SourceNodes(source, ServerAccess.READER, context.timeout())) {
-            for (long since = context.now(); context.now() - since < REST_NANOS; Thread.sleep(LOOK_MILLIS)) {
+            for (long since = context.now(); context.now() - since < STABLE_NANOS; Thread.sleep(POLL_MILLIS)) {
                 List<Shard> shards = source.shards();
                 for (Shard shard : shards) {
                     SlotView view = nodes.view(shard.name()).slots();
                     if (!view.isAtRest()
                             || !view.owned().equals(SlotRange.toSet(shard.slots()))
-                            || RunningImports.at(nodes, shard.name())) {
-                        copies.hindered("slots of source shard " + shard.name()
+                            || RunningImports.existAt(nodes, shard.name())) {
+                        copier.hindered("slots of source shard " + shard.name()
                                 + " are moving; a new full copy begins when they have stopped");
                         return false;
                     }
@@ -131,12 +132,12 @@ final class ShardSupervisor {
             }
             return true;
         } catch (RetryLaterException | SlotsMovedException e) {
-            copies.hindered(String.valueOf(e.getMessage()));
+            copier.hindered(String.valueOf(e.getMessage()));
             return false;
         }
     }
 
-    /** @throws RuntimeException the failure that ended the watching thread */
+    /** @throws RuntimeException the failure that ended the supervisor's thread */
     void throwFailure() {
         RuntimeException why = failure;
         if (why != null) {

@@ -16,7 +16,7 @@ final class SlotGate {
 
     private static final long LONG_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    private final int lane;
+    private final int shardNumber;
     private final Custody custody;
     private final SourceNodes nodes;
     private final LongSupplier clock;
@@ -26,13 +26,13 @@ final class SlotGate {
     private long waited;
 
     SlotGate(
-            int lane,
+            int shardNumber,
             Custody custody,
             SourceNodes nodes,
             LongSupplier clock,
             SlotTakeover takeover,
             SlotImports imports) {
-        this.lane = lane;
+        this.shardNumber = shardNumber;
         this.custody = custody;
         this.nodes = nodes;
         this.clock = clock;
@@ -44,7 +44,7 @@ final class SlotGate {
         return imports;
     }
 
-    /** Whether a unit touches only the lane's own slots. */
+    /** Whether a unit touches only slots that the shard's stream covers. */
     boolean isOwn(Unit unit) {
         for (int i = 0; i < unit.count(); i++) {
             ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
@@ -60,7 +60,7 @@ final class SlotGate {
             return false;
         }
         for (int key : command.keys().ifAny(words)) {
-            if (custody.holder(words.slot(key)) != lane) {
+            if (custody.holder(words.slot(key)) != shardNumber) {
                 return false;
             }
         }
@@ -95,17 +95,17 @@ final class SlotGate {
             if (command == null) {
                 continue;
             }
-            if (isFlush(command) && !MovedSlotDecision.mayFlush(takeover.mine(), custody.slots(lane))) {
+            if (isFlush(command) && !MovedSlotDecision.mayFlush(takeover.mine(), custody.slots(shardNumber))) {
                 throw new SlotsMovedException(
-                        "source shard " + custody.shard(lane) + " was flushed while slots were on their way");
+                        "source shard " + custody.shard(shardNumber) + " was flushed while slots were on their way");
             }
             removes &= command == ReplicatedCommand.DEL || command == ReplicatedCommand.UNLINK;
             for (int key : command.keys().ifAny(words)) {
                 slots.add(words.slot(key));
             }
         }
-        MovedSlotDecision removal = removes && slots.stream().allMatch(slot -> custody.hasGiven(lane, slot))
-                ? MovedSlotDecision.ofRemoval(takeover.mine(), slots, unit.to(), custody.givenAt(lane))
+        MovedSlotDecision removal = removes && slots.stream().allMatch(slot -> custody.hasGiven(shardNumber, slot))
+                ? MovedSlotDecision.ofRemoval(takeover.mine(), slots, unit.to(), custody.givenAt(shardNumber))
                 : null;
         if (removal == MovedSlotDecision.ORDER_UNKNOWN) {
             throw new SlotsMovedException("the target lost what was removed from a slot before it was given away");
@@ -113,19 +113,19 @@ final class SlotGate {
         if (removal == MovedSlotDecision.SKIP) {
             return false;
         }
-        slots.removeIf(slot -> custody.holder(slot) == lane);
-        takeover.clear(slots, unit.to());
-        return !isStillThere(unit);
+        slots.removeIf(slot -> custody.holder(slot) == shardNumber);
+        takeover.awaitOrder(slots, unit.to());
+        return !isStaleRestore(unit);
     }
 
     /** A migration that failed halfway leaves a stale copy of a key that the other shard still has. */
-    private boolean isStillThere(Unit unit) throws RetryLaterException, InterruptedException {
+    private boolean isStaleRestore(Unit unit) throws RetryLaterException, InterruptedException {
         if (unit.count() != 1 || ReplicatedCommand.of(unit.command(0)) != ReplicatedCommand.RESTORE_ASKING) {
             return false;
         }
         CommandWords words = unit.command(0);
         int holder = custody.holder(words.slot(1));
-        return holder != lane && holder != Custody.NOBODY && nodes.has(custody.shard(holder), words.bytes(1));
+        return holder != shardNumber && holder != Custody.NOBODY && nodes.has(custody.shard(holder), words.bytes(1));
     }
 
     /** Whether the last unit waited so long that the units after it are late. */

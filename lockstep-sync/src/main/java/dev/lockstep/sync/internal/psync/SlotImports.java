@@ -19,11 +19,11 @@ final class SlotImports {
      * UNLINK for each key, which looks like a client's. So the copy must apply all of A's stream first, and then take the keys from
      * B's stream.
      *
-     * At the beginning, lane B therefore looks ahead in its spool for the end. If the move fails, it skips the imported commands. If
+     * At the beginning, B's copy therefore looks ahead in its spool for the end. If the move fails, it skips the imported commands. If
      * the move succeeds, it takes the slots over as Custody describes, flushes them in the target, and applies the imported commands
-     * like any others. Until it has done so, the target lacks those keys, and the lane is behind.
+     * like any others. Until it has done so, the target lacks those keys, and B's copy is behind.
      *
-     * Nothing of this is stored. The lane's record stays before the beginning until the end is applied, so a later session reads the
+     * Nothing of this is stored. The shard's record stays before the beginning until the end is applied, so a later session reads the
      * beginning again. The checkpoints keep it from flushing or applying anything twice. */
 
     private static final CommandWords NOTHING = CommandWords.of("PING");
@@ -35,22 +35,22 @@ final class SlotImports {
      */
     record Outcome(boolean succeeded, long offset) {}
 
-    /** What following an import needs from its lane. */
-    interface Lane {
+    /** What following an import needs from the shard's copy. */
+    interface Copy {
         /** Waits until the stream has the end of a move that begins in this unit. */
         Outcome outcome(String name, Unit beginning) throws RetryLaterException, InterruptedException, IOException;
 
-        /** Waits until the slots are the lane's own. */
+        /** Waits until the shard's stream covers the slots. */
         void takeOver(BitSet slots) throws RetryLaterException, InterruptedException;
 
-        /** Whether a slot is the lane's own. */
+        /** Whether the shard's stream covers a slot. */
         boolean has(int slot);
 
         /** Whether it writes expiry times with grace. */
-        boolean isGraceful();
+        boolean delaysExpiry();
     }
 
-    private final Lane lane;
+    private final Copy copy;
     /** The moves that have begun and not ended, each with the slots whose commands are skipped. */
     private final Map<String, BitSet> open = new HashMap<>();
     /** The slots of failed moves. Valkey replicates the removal of what it had imported. */
@@ -59,12 +59,12 @@ final class SlotImports {
     private long heldFrom;
     private long heldTo = -1;
 
-    SlotImports(Lane lane) {
-        this.lane = lane;
+    SlotImports(Copy copy) {
+        this.copy = copy;
     }
 
     /** Whether the caller must have applied all earlier units before it passes this one to {@link #follow}. */
-    static boolean hasNews(Unit unit) {
+    static boolean hasEvent(Unit unit) {
         for (int i = 0; i < unit.count(); i++) {
             if (SlotImportEvent.isOne(unit.command(i))) {
                 return true;
@@ -83,7 +83,7 @@ final class SlotImports {
         for (int i = 0; i < unit.count(); i++) {
             CommandWords words = unit.command(i);
             if (SlotImportEvent.isOne(words)) {
-                followed = followed.with(i, heard(SlotImportEvent.of(words), unit));
+                followed = followed.with(i, replacement(SlotImportEvent.of(words), unit));
             } else if (isSkipped(words)) {
                 followed = followed.with(i, NOTHING);
             }
@@ -96,46 +96,46 @@ final class SlotImports {
         return frontier < heldTo ? Math.min(frontier, heldFrom) : frontier;
     }
 
-    private CommandWords heard(SlotImportEvent news, Unit unit)
+    private CommandWords replacement(SlotImportEvent event, Unit unit)
             throws RetryLaterException, InterruptedException, IOException {
-        boolean isFollowed = switch (news.kind()) {
+        boolean canFollow = switch (event.kind()) {
             case BEGUN, LEAVING -> true;
-            case SUCCEEDED -> open.remove(news.name()) != null;
+            case SUCCEEDED -> open.remove(event.name()) != null;
             case FAILED -> {
-                open.remove(news.name()); // without its beginning, the gate has checked its commands
+                open.remove(event.name()); // without its beginning, the gate has checked its commands
                 yield true;
             }
             case OTHER -> !open.isEmpty();
         };
-        if (!isFollowed) {
+        if (!canFollow) {
             throw new SlotsMovedException("the source moves whole slots at once, and the stream lacks the beginning of"
                     + " that move (offset " + unit.to() + ")");
         }
-        return news.kind() == SlotImportEvent.Kind.BEGUN && !open.containsKey(news.name())
-                ? begin(news, unit)
+        return event.kind() == SlotImportEvent.Kind.BEGUN && !open.containsKey(event.name())
+                ? begin(event, unit)
                 : NOTHING;
     }
 
-    private CommandWords begin(SlotImportEvent news, Unit unit)
+    private CommandWords begin(SlotImportEvent event, Unit unit)
             throws RetryLaterException, InterruptedException, IOException {
-        if (!lane.isGraceful()) {
-            // What follows is applied late, and a new session begins with grace.
+        if (!copy.delaysExpiry()) {
+            // What follows will be applied late. So end this session: a new one writes expiry times with grace.
             throw new RetryLaterException(
                     "the shard imports whole slots at once, and its copy waits for the end of that");
         }
-        Outcome outcome = lane.outcome(news.name(), unit);
+        Outcome outcome = copy.outcome(event.name(), unit);
         heldFrom = unit.from() < heldTo ? heldFrom : unit.from();
         heldTo = Math.max(heldTo, outcome.offset());
-        BitSet slots = SlotRange.toSet(news.slots());
+        BitSet slots = SlotRange.toSet(event.slots());
         if (!outcome.succeeded()) {
-            open.put(news.name(), slots);
+            open.put(event.name(), slots);
             abandoned.or(slots);
             return NOTHING;
         }
-        lane.takeOver(slots);
-        open.put(news.name(), new BitSet());
+        copy.takeOver(slots);
+        open.put(event.name(), new BitSet());
         abandoned.andNot(slots);
-        return news.flush();
+        return event.flush();
     }
 
     private boolean isSkipped(CommandWords words) {
@@ -149,10 +149,10 @@ final class SlotImports {
             return false;
         }
         boolean removes = command == ReplicatedCommand.DEL || command == ReplicatedCommand.UNLINK;
-        if (open.values().stream().anyMatch(slots -> slots.get(slot)) || (removes && !lane.has(slot))) {
+        if (open.values().stream().anyMatch(slots -> slots.get(slot)) || (removes && !copy.has(slot))) {
             return true;
         }
-        abandoned.clear(slot); // it comes in another way now
+        abandoned.clear(slot); // the slot now arrives by an ordinary migration
         return false;
     }
 }

@@ -18,34 +18,34 @@ import java.util.function.LongSupplier;
  */
 final class SlotTakeover {
 
-    private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
-    private static final long LOOK_AGAIN_NANOS = TimeUnit.SECONDS.toNanos(5);
-    private static final long HEAR_MILLIS = 50;
+    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+    private static final long RECHECK_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final long GOSSIP_MILLIS = 50;
 
-    /** What the takeover needs from its lane. */
-    interface Keeping {
-        /** Throws if the lane must stop. */
+    /** What the takeover needs from the shard's copy. */
+    interface Copy {
+        /** Throws if the copy must stop. */
         void check() throws RetryLaterException, InterruptedException;
 
         /** The offset up to which its stream has been received. */
         long received();
 
         /** Whether it writes expiry times with grace. */
-        boolean isGraceful();
+        boolean delaysExpiry();
 
         /**
-         * Records the slots in the target as the lane's own. Called before {@link Custody} assigns them.
+         * Records the slots in the target as the shard's own. Called before {@link Custody} assigns them.
          *
-         * @param late whether their keys may have expiry times with grace
+         * @param mayHaveGrace whether their keys may have expiry times with grace
          */
-        void gained(BitSet slots, boolean late) throws RetryLaterException, InterruptedException;
+        void gained(BitSet slots, boolean mayHaveGrace) throws RetryLaterException, InterruptedException;
     }
 
-    private final int lane;
+    private final int shardNumber;
     private final Custody custody;
     private final SourceNodes nodes;
     private final LongSupplier clock;
-    private final Keeping keeping;
+    private final Copy copy;
 
     /** The slots on which every unit up to {@code clearedTo} may be applied. */
     private BitSet cleared = new BitSet();
@@ -53,30 +53,30 @@ final class SlotTakeover {
     private long clearedTo = -1;
     private long settledAt;
 
-    SlotTakeover(int lane, Custody custody, SourceNodes nodes, LongSupplier clock, Keeping keeping) {
-        this.lane = lane;
+    SlotTakeover(int shardNumber, Custody custody, SourceNodes nodes, LongSupplier clock, Copy copy) {
+        this.shardNumber = shardNumber;
         this.custody = custody;
         this.nodes = nodes;
         this.clock = clock;
-        this.keeping = keeping;
+        this.copy = copy;
     }
 
     /**
-     * Waits until a unit may be applied to slots that another lane held.
+     * Waits until a unit may be applied to slots that another shard held.
      *
-     * @param offset of the unit in the lane's stream
+     * @param offset of the unit in the shard's stream
      * @throws SlotsMovedException if its order relative to the other streams is unknown
      */
-    void clear(Set<Integer> slots, long offset) throws RetryLaterException, InterruptedException {
+    void awaitOrder(Set<Integer> slots, long offset) throws RetryLaterException, InterruptedException {
         if (offset <= clearedTo && slots.stream().allMatch(cleared::get)) {
             return;
         }
-        long received = keeping.received();
+        long received = copy.received();
         MovedSlotDecision.Views views = ask(slots);
         for (int slot : slots) {
             if (MovedSlotDecision.of(views, slot) == MovedSlotDecision.ORDER_UNKNOWN) {
                 throw new SlotsMovedException("slot " + slot + " did not go from source shard "
-                        + custody.shard(custody.holder(slot)) + " to " + custody.shard(lane)
+                        + custody.shard(custody.holder(slot)) + " to " + custody.shard(shardNumber)
                         + ", where something was done to it (offset " + offset + ")");
             }
         }
@@ -86,7 +86,7 @@ final class SlotTakeover {
     }
 
     /**
-     * Takes over slots that the shard has imported at once, when their former lanes have applied everything on them.
+     * Takes over slots that the shard has imported at once, once the former holders' copies have applied everything on them.
      *
      * @throws SlotsMovedException if they have moved on since
      */
@@ -98,18 +98,18 @@ final class SlotTakeover {
                 await(views);
                 take(views);
                 since = clock.getAsLong();
-            } else if (clock.getAsLong() - since > LOOK_AGAIN_NANOS) {
-                throw new SlotsMovedException("slots that source shard " + custody.shard(lane)
+            } else if (clock.getAsLong() - since > RECHECK_NANOS) {
+                throw new SlotsMovedException("slots that source shard " + custody.shard(shardNumber)
                         + " imported at once moved on before the copy had followed them");
             } else {
-                Thread.sleep(HEAR_MILLIS); // the former owner hears of the change a moment later
+                Thread.sleep(GOSSIP_MILLIS); // the former owner hears of the change a moment later
             }
         }
     }
 
     private List<Integer> notOwn(BitSet slots) {
         return slots.stream()
-                .filter(slot -> custody.holder(slot) != lane)
+                .filter(slot -> custody.holder(slot) != shardNumber)
                 .boxed()
                 .toList();
     }
@@ -119,32 +119,32 @@ final class SlotTakeover {
         return mine().takes(slot);
     }
 
-    /** The slots as the primary of the lane's shard reports them. */
+    /** The slots as the shard's primary reports them. */
     SlotView mine() throws RetryLaterException, InterruptedException {
         try {
-            return nodes.view(custody.shard(lane)).slots();
+            return nodes.view(custody.shard(shardNumber)).slots();
         } catch (SlotsMovedException e) {
-            if (custody.slots(lane).isEmpty()) {
+            if (custody.slots(shardNumber).isEmpty()) {
                 throw new RetryLaterException("nothing is left to be copied: " + e.getMessage());
             }
             throw e;
         }
     }
 
-    /** Asks the primary of the lane's shard, and the primaries of the lanes that held the slots which it owns or imports. */
-    private MovedSlotDecision.Views ask(Set<Integer> besides) throws RetryLaterException, InterruptedException {
-        keeping.check();
+    /** Asks the shard's primary, and the primaries of the shards that held the slots which it owns or imports. */
+    private MovedSlotDecision.Views ask(Set<Integer> moreSlots) throws RetryLaterException, InterruptedException {
+        copy.check();
         SlotView mine = mine();
         BitSet slots = mine.taken();
-        besides.forEach(slots::set);
+        moreSlots.forEach(slots::set);
         Map<Integer, Integer> holders = new HashMap<>();
         Map<Integer, SourceNodes.Seen> theirs = new HashMap<>();
         for (int slot = slots.nextSetBit(0); slot >= 0; slot = slots.nextSetBit(slot + 1)) {
             int holder = custody.holder(slot);
-            if (holder != lane) {
+            if (holder != shardNumber) {
                 holders.put(slot, holder);
             }
-            if (holder != lane && holder != Custody.NOBODY && !theirs.containsKey(holder)) {
+            if (holder != shardNumber && holder != Custody.NOBODY && !theirs.containsKey(holder)) {
                 theirs.put(holder, nodes.view(custody.shard(holder)));
             }
         }
@@ -155,15 +155,15 @@ final class SlotTakeover {
         Map<Integer, Long> offsets = views.offsets();
         long since = clock.getAsLong();
         try {
-            while (!custody.await(lane, offsets, clock, LOOK_NANOS)) {
-                keeping.check();
-                if (clock.getAsLong() - since > LOOK_AGAIN_NANOS) {
+            while (!custody.await(shardNumber, offsets, clock, POLL_NANOS)) {
+                copy.check();
+                if (clock.getAsLong() - since > RECHECK_NANOS) {
                     checkHistories(views);
                     since = clock.getAsLong();
                 }
             }
         } finally {
-            custody.goesOn(lane);
+            custody.stopsWaiting(shardNumber);
         }
     }
 
@@ -179,11 +179,11 @@ final class SlotTakeover {
         }
     }
 
-    /** Assigns the completely migrated slots to the lane. */
+    /** Assigns the completely migrated slots to the shard. */
     private void take(MovedSlotDecision.Views views) throws RetryLaterException, InterruptedException {
         BitSet gained = new BitSet();
         BitSet ordered = new BitSet();
-        boolean late = false;
+        boolean mayHaveGrace = false;
         for (Map.Entry<Integer, Integer> each : views.holders().entrySet()) {
             int slot = each.getKey();
             int holder = each.getValue();
@@ -192,33 +192,33 @@ final class SlotTakeover {
                 ordered.set(slot);
                 if (decision == MovedSlotDecision.TAKE_OVER) {
                     gained.set(slot);
-                    late |= holder != Custody.NOBODY && custody.isGraceful(holder);
+                    mayHaveGrace |= holder != Custody.NOBODY && custody.delaysExpiry(holder);
                 }
             }
         }
         cleared = ordered;
         if (!gained.isEmpty()) {
-            keeping.gained(gained, late);
-            custody.give(gained, lane);
-            if (late && !keeping.isGraceful()) {
+            copy.gained(gained, mayHaveGrace);
+            custody.give(gained, shardNumber);
+            if (mayHaveGrace && !copy.delaysExpiry()) {
                 throw new RetryLaterException("slots came from a shard that had not caught up");
             }
         }
     }
 
     /**
-     * Takes over the slots that moved to the shard, even without a command on them, if their former lanes have caught up.
+     * Takes over the slots that moved to the shard, even without a command on them, if the former holders' copies have caught up.
      *
-     * @return whether the lane has exactly its shard's slots, and none is importing
+     * @return whether the stream covers exactly the slots that the shard owns, and none is importing
      */
     boolean settle() throws RetryLaterException, InterruptedException {
         MovedSlotDecision.Views views = ask(Set.of());
         settledAt = clock.getAsLong();
-        if (custody.await(views.offsets(), clock, LOOK_NANOS)) {
+        if (custody.await(views.offsets(), clock, POLL_NANOS)) {
             take(views);
         }
         return views.mine().arriving().isEmpty()
-                && custody.slots(lane).equals(views.mine().owned());
+                && custody.slots(shardNumber).equals(views.mine().owned());
     }
 
     /** Whether it is time to {@link #settle} again. */
@@ -227,7 +227,7 @@ final class SlotTakeover {
     }
 
     /**
-     * Waits for all other lanes before the snapshot of a new shard is copied, since that may hold keys from them.
+     * Waits for the copies of all other shards before the snapshot of a new shard is copied, since that may hold keys from them.
      *
      * @return the slots as the shard reports them
      */
@@ -235,15 +235,16 @@ final class SlotTakeover {
         SlotView mine = mine();
         Map<Integer, SourceNodes.Seen> theirs = new HashMap<>();
         for (Map.Entry<Integer, String> other : custody.shards().entrySet()) {
-            if (other.getKey() != lane && !custody.slots(other.getKey()).isEmpty()) {
+            if (other.getKey() != shardNumber && !custody.slots(other.getKey()).isEmpty()) {
                 theirs.put(other.getKey(), nodes.view(other.getValue()));
             }
         }
         for (SourceNodes.Seen other : theirs.values()) {
             // Such a shard has yet to replicate the removal of the keys, which must not come after this shard's
             // snapshot.
-            SlotView its = other.slots();
-            if (mine.owned().stream().anyMatch(slot -> its.owned().get(slot) && !its.gives(slot, mine.id()))) {
+            SlotView itsSlots = other.slots();
+            if (mine.owned().stream()
+                    .anyMatch(slot -> itsSlots.owned().get(slot) && !itsSlots.gives(slot, mine.id()))) {
                 throw new RetryLaterException("a source shard has not heard yet that its slots have moved");
             }
         }
@@ -257,14 +258,15 @@ final class SlotTakeover {
      * @throws RetryLaterException if it imports whole slots at once
      */
     void checkNoImport() throws RetryLaterException, InterruptedException {
-        if (RunningImports.at(nodes, custody.shard(lane))) {
-            throw new RetryLaterException("source shard " + custody.shard(lane)
+        if (RunningImports.existAt(nodes, custody.shard(shardNumber))) {
+            throw new RetryLaterException("source shard " + custody.shard(shardNumber)
                     + " imports whole slots at once; its full copy begins when that has ended");
         }
     }
 
     /**
-     * Checks the slots after the snapshot of a new shard. No lane has waited for it, so it may have overwritten what their next owner wrote.
+     * Checks the slots after the snapshot of a new shard has been copied. No other shard's copy has waited for that, so the snapshot
+     * may have overwritten what a later owner of the slots wrote.
      *
      * @throws SlotsMovedException if the shard has given some of them away
      */
@@ -272,7 +274,8 @@ final class SlotTakeover {
         BitSet gone = (BitSet) slots.clone();
         gone.andNot(mine().taken());
         if (!gone.isEmpty()) {
-            throw new SlotsMovedException("slots left source shard " + custody.shard(lane) + " during its full copy");
+            throw new SlotsMovedException(
+                    "slots left source shard " + custody.shard(shardNumber) + " during its full copy");
         }
     }
 
@@ -280,17 +283,18 @@ final class SlotTakeover {
      * Checks the slots before a full copy, whose snapshot has the slots that the shard owned at that time.
      *
      * @throws RetryLaterException if slots are migrating or importing
-     * @throws SlotsMovedException if it owns other slots than the lane has
+     * @throws SlotsMovedException if it owns other slots than its stream covers
      */
-    void checkRest() throws RetryLaterException, InterruptedException {
+    void checkSlotsStable() throws RetryLaterException, InterruptedException {
         settle();
         SlotView mine = mine();
-        if (!mine.isAtRest() || RunningImports.at(nodes, custody.shard(lane))) {
-            throw new RetryLaterException("slots of source shard " + custody.shard(lane)
+        if (!mine.isAtRest() || RunningImports.existAt(nodes, custody.shard(shardNumber))) {
+            throw new RetryLaterException("slots of source shard " + custody.shard(shardNumber)
                     + " are moving; a full copy begins when they have stopped");
         }
-        if (!mine.owned().equals(custody.slots(lane))) {
-            throw new SlotsMovedException("source shard " + custody.shard(lane) + " owns other slots than before");
+        if (!mine.owned().equals(custody.slots(shardNumber))) {
+            throw new SlotsMovedException(
+                    "source shard " + custody.shard(shardNumber) + " owns other slots than before");
         }
     }
 }

@@ -46,7 +46,7 @@ final class SnapshotChecks {
             if (!checkLoss(stored, keys) && !context.options().emptiesTarget) {
                 checkSourceHasKeys(keys);
             }
-            checkValuesCross(keys);
+            checkValuesFit(keys);
         }
         if (stored != null) { // before a first copy, the preflight has looked at all shards
             checkNoConflicts();
@@ -79,7 +79,7 @@ final class SnapshotChecks {
         return false;
     }
 
-    /** A running server begins a new history too, after repl-backlog-ttl without a replica. */
+    /** Compares the run id too, because a running server begins a new history after repl-backlog-ttl without a replica. */
     private boolean isSameSource(@Nullable ShardRecord stored, @Nullable String runId)
             throws RetryLaterException, InterruptedException {
         return (stored != null && stored.history().equals(generation.origin().history()))
@@ -94,8 +94,8 @@ final class SnapshotChecks {
                 Sweep.Count sum = new Sweep.Count(0, 0);
                 do {
                     read(() -> keys.forEach((database, key) -> {
-                        DatabaseKey there = context.selection().atTarget(new DatabaseKey(database, key));
-                        present.add(there.database(), there.name());
+                        DatabaseKey atTarget = context.selection().atTarget(new DatabaseKey(database, key));
+                        present.add(atTarget.database(), atTarget.name());
                     }));
                     Sweep.Count part = session.sweep().count(present);
                     sum = new Sweep.Count(part.all(), sum.lacking() + part.lacking());
@@ -129,8 +129,8 @@ final class SnapshotChecks {
         throw RetryLaterException.emptySource();
     }
 
-    /** A copy that would stop at a value does so before it has replaced a key of the target. */
-    private void checkValuesCross(SnapshotKeys keys) throws RetryLaterException, InterruptedException {
+    /** Fails if the target cannot hold some value, before the copy has replaced any key of the target. */
+    private void checkValuesFit(SnapshotKeys keys) throws RetryLaterException, InterruptedException {
         BitSet slots = session.slots().get();
         read(() -> keys.requireAllFit(
                 context.targetFormat(),
@@ -158,7 +158,7 @@ final class SnapshotChecks {
         } catch (IOException e) {
             throw session.unreadable(generation, e);
         } catch (OperatorNeededException e) {
-            throw session.giveUp(generation, e);
+            throw session.discardSnapshot(generation, e);
         }
     }
 }

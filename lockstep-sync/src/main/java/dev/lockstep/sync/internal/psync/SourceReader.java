@@ -29,12 +29,12 @@ final class SourceReader implements AutoCloseable {
      * primary, because a replica hides a key that has expired by its own clock before the primary deletes it. */
 
     private static final long MOST_BYTES = 64L << 20;
-    private static final long TOGETHER_BYTES = 32L << 20;
+    private static final long BATCH_BYTES = 32L << 20;
 
     /**
      * @param payload as DUMP gives it; null if there is no such key
      * @param expireAt milliseconds since 1970; -1 if it does not expire
-     * @param history in which the offset counts
+     * @param history the replication id to which the offset belongs
      */
     @SuppressWarnings("ArrayRecordComponent") // nobody compares values
     record Value(DatabaseKey key, byte @Nullable [] payload, long expireAt, String history, long offset) {}
@@ -42,7 +42,7 @@ final class SourceReader implements AutoCloseable {
     private final String shard;
     private final SourceNodes nodes;
 
-    /** @param nodes this object closes them */
+    /** @param nodes are closed by {@link #close} */
     SourceReader(String shard, SourceNodes nodes) {
         this.shard = shard;
         this.nodes = nodes;
@@ -58,12 +58,12 @@ final class SourceReader implements AutoCloseable {
         ServerConnection node = nodes.of(shard);
         boolean done = false;
         try {
-            List<DatabaseKey> some = fitting(node, keys);
+            List<DatabaseKey> batch = fitting(node, keys);
             List<Value> values = new ArrayList<>();
-            List<CompletableFuture<Reply>> asked = new ArrayList<>();
+            List<CompletableFuture<Reply>> results = new ArrayList<>();
             List<CompletableFuture<Reply>> queued = new ArrayList<>();
             int database = 0;
-            for (DatabaseKey key : some) {
+            for (DatabaseKey key : batch) {
                 if (key.database() != database) {
                     database = key.database();
                     queued.add(node.send(CommandWords.select(database)));
@@ -75,7 +75,7 @@ final class SourceReader implements AutoCloseable {
                 if (node.expiries() == ExpiryTimes.LEFT) {
                     queued.add(node.send(CommandWords.of("TIME")));
                 }
-                asked.add(node.send(CommandWords.of("EXEC")));
+                results.add(node.send(CommandWords.of("EXEC")));
             }
             if (database != 0) {
                 queued.add(node.send(CommandWords.select(0)));
@@ -83,8 +83,8 @@ final class SourceReader implements AutoCloseable {
             for (CompletableFuture<Reply> each : queued) {
                 node.await(each, CommandWords.of("DUMP"));
             }
-            for (int i = 0; i < asked.size(); i++) {
-                values.add(value(some.get(i), node.await(asked.get(i), CommandWords.of("DUMP")), node.expiries()));
+            for (int i = 0; i < results.size(); i++) {
+                values.add(value(batch.get(i), node.await(results.get(i), CommandWords.of("DUMP")), node.expiries()));
             }
             done = true;
             return values;
@@ -146,7 +146,7 @@ final class SourceReader implements AutoCloseable {
         if (database != 0) {
             node.send(CommandWords.select(0));
         }
-        List<DatabaseKey> some = new ArrayList<>();
+        List<DatabaseKey> batch = new ArrayList<>();
         long sum = 0;
         for (int i = 0; i < keys.size(); i++) {
             long size =
@@ -156,11 +156,11 @@ final class SourceReader implements AutoCloseable {
                         + MOST_BYTES + " up to which a key is copied by itself");
             }
             sum += size;
-            if (sum <= TOGETHER_BYTES || some.isEmpty()) {
-                some.add(keys.get(i));
+            if (sum <= BATCH_BYTES || batch.isEmpty()) {
+                batch.add(keys.get(i));
             }
         }
-        return some;
+        return batch;
     }
 
     /** The primary's position, which is past every write that preceded this call. */
@@ -168,7 +168,7 @@ final class SourceReader implements AutoCloseable {
         return positionIn(nodes.of(shard).ask(CommandWords.of("INFO", "replication")));
     }
 
-    /** The primary's answer to a question, which may be a refusal. */
+    /** The primary's reply to a command, which may be an error. */
     Reply ask(CommandWords question) throws RetryLaterException, InterruptedException {
         return nodes.of(shard).askOrError(question);
     }
@@ -195,21 +195,22 @@ final class SourceReader implements AutoCloseable {
     }
 
     private static Value value(DatabaseKey key, Reply reply, ExpiryTimes expiries) throws RetryLaterException {
-        List<Reply> told = reply.elements();
-        for (Reply each : told) {
+        List<Reply> replies = reply.elements();
+        for (Reply each : replies) {
             if (each instanceof Reply.Failure failure) {
                 throw new OperatorNeededException("it answered with " + failure.text());
             }
         }
         int expected = expiries == ExpiryTimes.LEFT ? 4 : 3;
-        if (told.size() != expected) {
-            throw new OperatorNeededException("its transaction had " + told.size() + " answers; expected " + expected);
+        if (replies.size() != expected) {
+            throw new OperatorNeededException(
+                    "its transaction had " + replies.size() + " answers; expected " + expected);
         }
-        Position position = positionIn(told.get(2));
+        Position position = positionIn(replies.get(2));
         return new Value(
                 key,
-                told.get(0).bytes(),
-                Math.max(-1, expiries.of(told.get(1), expected == 4 ? ExpiryTimes.millis(told.get(3)) : 0)),
+                replies.get(0).bytes(),
+                Math.max(-1, expiries.of(replies.get(1), expected == 4 ? ExpiryTimes.millis(replies.get(3)) : 0)),
                 position.history(),
                 position.offset());
     }

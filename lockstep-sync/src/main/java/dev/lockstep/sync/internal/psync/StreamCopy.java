@@ -38,9 +38,9 @@ final class StreamCopy {
 
     /** Inspects units before they are applied. */
     @FunctionalInterface
-    interface Ahead {
+    interface Inspector {
         /** These units, at least one, are about to be taken. */
-        void read(List<Unit> units) throws RetryLaterException, InterruptedException;
+        void inspect(List<Unit> units) throws RetryLaterException, InterruptedException;
     }
 
     private final UnitsAhead ahead;
@@ -50,10 +50,10 @@ final class StreamCopy {
     private final TransactionSender sender;
     private final KeysInDoubt doubts;
 
-    private final Ahead watcher;
+    private final Inspector inspector;
     private final @Nullable SlotGate gate;
     private final ForeignCommands foreign;
-    private final TouchedKeyReporter touches;
+    private final TouchedKeyReporter touchedKeys;
     private final MappedKeys mapping;
     /** The database that is selected from an offset on. */
     private final TreeMap<Long, Integer> databases = new TreeMap<>();
@@ -64,7 +64,7 @@ final class StreamCopy {
 
     /**
      * @param record where in the stream to begin
-     * @param gate holds back units of other lanes' slots; null if the source has no slots
+     * @param gate holds back units of other shards' slots; null if the source has no slots
      */
     StreamCopy(
             CommandStream stream,
@@ -73,10 +73,10 @@ final class StreamCopy {
             CrossSlots crossSlots,
             TransactionSender sender,
             KeysInDoubt doubts,
-            Ahead watcher,
+            Inspector inspector,
             @Nullable SlotGate gate,
             ForeignCommands foreign,
-            TouchedKeyReporter touches,
+            TouchedKeyReporter touchedKeys,
             MappedKeys mapping) {
         this.mapping = mapping;
 
@@ -85,16 +85,16 @@ final class StreamCopy {
         this.sender = sender;
         this.queue = sender.queue();
         this.doubts = doubts;
-        this.watcher = watcher;
+        this.inspector = inspector;
         this.gate = gate;
         this.foreign = foreign;
-        this.touches = touches;
+        this.touchedKeys = touchedKeys;
         this.ahead = new UnitsAhead(stream, foreign);
         this.taken = record.offset();
         databases.put(taken, record.database());
     }
 
-    /** The end of the last unit that has been read, and is applied or waits for that. */
+    /** The end of the last unit that has been read, and is applied or queued. */
     long taken() {
         return taken;
     }
@@ -106,7 +106,7 @@ final class StreamCopy {
 
     /** Whether all units have been taken that end at an offset or before it. */
     boolean hasPassed(long offset) {
-        return taken >= offset || ahead.holdsOneBehind(offset);
+        return taken >= offset || ahead.nextEndsAfter(offset);
     }
 
     /** The offset up to which the target holds everything. */
@@ -132,17 +132,17 @@ final class StreamCopy {
     /**
      * Reads and applies what is there; returns after a while, or when there is nothing to do for the moment.
      *
-     * @param patient whether it waits a little for something to arrive
+     * @param mayWait whether it waits a little for something to arrive
      */
-    void turn(boolean patient) throws RetryLaterException, InterruptedException, IOException {
-        boolean waits = !queue.isEmpty();
+    void applyAvailable(boolean mayWait) throws RetryLaterException, InterruptedException, IOException {
+        boolean hasQueued = !queue.isEmpty();
         if (queue.bytes() < QUEUED_BYTES && queue.units() < QUEUED_UNITS) {
-            follow(ahead.read(QUEUED_BYTES - queue.bytes(), waits || !patient ? 0 : IDLE_WAIT_NANOS));
+            follow(ahead.read(QUEUED_BYTES - queue.bytes(), hasQueued || !mayWait ? 0 : IDLE_WAIT_NANOS));
         }
-        sender.turn();
+        sender.sendAndReceive();
     }
 
-    /** Follows slots that move at once, before anything else sees the units. */
+    /** Rewrites the units of an import of whole slots, before anything else sees them. */
     private void follow(List<Unit> read) throws RetryLaterException, InterruptedException, IOException {
         if (gate == null) {
             takeAll(read);
@@ -150,7 +150,7 @@ final class StreamCopy {
         }
         List<Unit> followed = new ArrayList<>(read.size());
         for (Unit unit : read) {
-            if (SlotImports.hasNews(unit)) {
+            if (SlotImports.hasEvent(unit)) {
                 takeAll(followed);
                 followed = new ArrayList<>();
                 drain();
@@ -163,7 +163,7 @@ final class StreamCopy {
     private void takeAll(List<Unit> units) throws RetryLaterException, InterruptedException {
         if (!units.isEmpty()) {
             List<Unit> mapped = mapping.atTarget(units);
-            watcher.read(mapped);
+            inspector.inspect(mapped);
             sender.storeDoubts();
             for (int i = 0; i < units.size(); i++) {
                 take(mapped.get(i), units.get(i));
@@ -185,7 +185,7 @@ final class StreamCopy {
             databases.put(unit.to(), unit.databaseAfter());
         }
         Plan plan = plan(unit);
-        touches.tell(unit);
+        touchedKeys.report(unit);
         if (queue.hasStepWithin(unit.from(), unit.to())) {
             doubts.replayedInSteps(unit);
             sender.storeDoubts();
@@ -199,7 +199,7 @@ final class StreamCopy {
                 queue.add(unit.to(), Map.of());
                 return;
             }
-            if (!planner.isGraceful() && gate.hasWaitedLong()) {
+            if (!planner.delaysExpiry() && gate.hasWaitedLong()) {
                 throw new RetryLaterException("what waited for another source shard is late now");
             }
         }
@@ -231,7 +231,7 @@ final class StreamCopy {
         if (ReplicatedCommand.of(command) == null) { // its words still have the source's names
             keys = mapping.names(keys);
         }
-        touches.tell(database, keys);
+        touchedKeys.report(database, keys);
         keys.forEach(key -> doubts.add(DatabaseKey.of(database, key)));
         return true;
     }
@@ -283,7 +283,7 @@ final class StreamCopy {
             doubts.report(
                     new TargetCommand(crossing.database(), words, ExpectedReply.ANY),
                     new TargetCommand.Mismatch(String.valueOf(e.getMessage())));
-            doubts.take();
+            doubts.addReported();
         }
     }
 

@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
 final class StreamFollower {
 
     private static final long SETTLE_EVERY = TimeUnit.SECONDS.toNanos(1);
-    private static final Duration LATE_KEYS = Duration.ofSeconds(1);
-    private static final int COMMANDS_TOGETHER = 2_048;
+    private static final Duration MOST_REPAIR_LAG = Duration.ofSeconds(1);
+    private static final int TRANSACTION_COMMANDS = 2_048;
 
     /** The shard's copy, as the follower needs it. */
     interface Owner {
@@ -29,12 +29,12 @@ final class StreamFollower {
         void diverged(String why);
 
         /** Called repeatedly while the target is in step, and no key is known to differ. */
-        void equal();
+        void inStep();
     }
 
     private final CopySession session;
     private final CopyContext context;
-    private final ShardRecordWriter memory;
+    private final ShardRecordWriter recordWriter;
     private final Generation generation;
     private final @Nullable ShardGate gate;
     private final Owner owner;
@@ -42,29 +42,29 @@ final class StreamFollower {
     /** @param gate null if the source has no slots */
     StreamFollower(
             CopySession session,
-            ShardRecordWriter memory,
+            ShardRecordWriter recordWriter,
             Generation generation,
             @Nullable ShardGate gate,
             Owner owner) {
         this.session = session;
         this.context = session.context();
-        this.memory = memory;
+        this.recordWriter = recordWriter;
         this.generation = generation;
         this.gate = gate;
         this.owner = owner;
     }
 
-    /** @param doubts those of earlier sessions */
+    /** @param doubts the keys in doubt, including those of earlier sessions */
     void run(KeysInDoubt doubts) throws RetryLaterException, InterruptedException, IOException {
-        ShardRecord record = memory.record();
+        ShardRecord record = recordWriter.record();
         generation.releaseSnapshot();
-        ApplyQueue queue = new ApplyQueue(record.offset(), COMMANDS_TOGETHER);
+        ApplyQueue queue = new ApplyQueue(record.offset(), TRANSACTION_COMMANDS);
         session.store().checkpoints(record).forEach(queue::holds);
-        DoubtStore keptDoubts = session.doubtStore();
-        doubts.at(record.offset());
-        doubts.begin(keptDoubts.read(context.selection()), record.phase() != ShardRecord.Phase.CATCH_UP);
+        DoubtStore storedDoubts = session.doubtStore();
+        doubts.appliedUpTo(record.offset());
+        doubts.begin(storedDoubts.read(context.selection()), record.phase() != ShardRecord.Phase.CATCH_UP);
         KeyRepair repair =
-                new KeyRepair(doubts, keptDoubts, session.reader(), repairedShard(), session.primaries(), context);
+                new KeyRepair(doubts, storedDoubts, session.reader(), repairedShard(), session.primaries(), context);
         Planner planner = new Planner(
                 new TargetFit(
                         context.shape(),
@@ -73,13 +73,13 @@ final class StreamFollower {
                 context.selection(),
                 context.wallClock(),
                 generation.arrivals());
-        CatchUp catchUp = new CatchUp(memory, planner, doubts, session, generation);
+        CatchUp catchUp = new CatchUp(recordWriter, planner, doubts, session, generation);
         StreamCopy copy = new StreamCopy(
                 new CommandStream(generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK),
                 record,
                 planner,
                 new CrossSlots(session.primaries(), session.slots(), context.selection(), context.libraries()),
-                new TransactionSender(queue, session.primaries(), record, doubts, keptDoubts, owner::diverged),
+                new TransactionSender(queue, session.primaries(), record, doubts, storedDoubts, owner::diverged),
                 doubts,
                 catchUp,
                 gate == null ? null : gate.gate(),
@@ -87,7 +87,7 @@ final class StreamFollower {
                 new TouchedKeyReporter(context.touched(), context.selection()),
                 new MappedKeys(session.reader(), context.selection()));
         if (gate != null) {
-            gate.streams(copy, planner, catchUp);
+            gate.setStream(copy, planner, catchUp);
         }
         follow(copy, catchUp, doubts, repair);
         copy.drain();
@@ -96,40 +96,41 @@ final class StreamFollower {
     private void follow(StreamCopy copy, CatchUp catchUp, KeysInDoubt doubts, KeyRepair repair)
             throws RetryLaterException, InterruptedException, IOException {
         DurableFrontier durable =
-                new DurableFrontier(session.replicated(), memory.record().offset(), context.now());
+                new DurableFrontier(session.replicated(), recordWriter.record().offset(), context.now());
         boolean settled = gate == null;
-        boolean guarded = false;
+        boolean guardArmed = false;
         Promptness promptness = new Promptness(generation.end(), context::now);
-        Promptness repaired = new Promptness(generation.end(), context::now, LATE_KEYS);
+        Promptness repairPromptness = new Promptness(generation.end(), context::now, MOST_REPAIR_LAG);
         while (!owner.isStopped()) {
-            if (catchUp.isLive() && !guarded) {
+            if (catchUp.isLive() && !guardArmed) {
                 session.armLossGuard();
-                guarded = true;
+                guardArmed = true;
             }
-            session.progress().phase(memory.phase());
-            copy.turn(catchUp.isPatient());
+            session.progress().phase(recordWriter.phase());
+            copy.applyAvailable(catchUp.mayWaitForStream());
             session.check(generation);
             if (gate != null) {
                 gate.publish();
                 settled = gate.takeover().isDue(SETTLE_EVERY) ? gate.takeover().settle() : settled;
             }
-            doubts.at(copy.frontier());
+            doubts.appliedUpTo(copy.frontier());
             long lag = session.progress().stream(doubts.heldUpTo(), copy.frontier(), generation.end(), copy.units());
             boolean prompt = promptness.isPrompt(copy.frontier(), generation.end());
-            catchUp.turn(copy, new LiveDecision.Stream(session.source().isStreaming(), lag, prompt, settled));
+            catchUp.advance(copy, new LiveDecision.Stream(session.source().isStreaming(), lag, prompt, settled));
             boolean repairKeepsUp = false;
             if (LiveDecision.mayRepair(catchUp.stage())) {
-                repair.turn(copy, generation);
-                repairKeepsUp = !repair.isDone() && repaired.isPrompt(doubts.heldUpTo(), copy.frontier());
+                repair.advance(copy, generation);
+                repairKeepsUp = !repair.isDone() && repairPromptness.isPrompt(doubts.heldUpTo(), copy.frontier());
             } else {
-                repair.rest(copy);
+                repair.suspend(copy);
             }
             if (LiveDecision.goesLive(catchUp.stage(), repair.isDone(), repairKeepsUp)) {
                 catchUp.goLive();
-                owner.equal();
+                owner.inStep();
             }
-            if (durable.turn(copy.resumable(), context.now())) {
-                memory.write(memory.record()
+            if (durable.poll(copy.resumable(), context.now())) {
+                recordWriter.write(recordWriter
+                        .record()
                         .at(
                                 generation.historyAt(durable.offset()),
                                 durable.offset(),
@@ -153,7 +154,7 @@ final class StreamFollower {
 
             @Override
             public void repaired() throws RetryLaterException, InterruptedException {
-                memory.write(memory.record().repaired());
+                recordWriter.write(recordWriter.record().repaired());
             }
         };
     }

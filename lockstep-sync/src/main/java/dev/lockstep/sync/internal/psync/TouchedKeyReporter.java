@@ -9,7 +9,7 @@ import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.TouchedKeys;
 import java.util.List;
 
-/** Tells {@link TouchedKeys} which of the selected keys a unit may have changed at the source. Thread-safe. */
+/** Reports to {@link TouchedKeys} which of the selected keys a unit may have changed at the source. Thread-safe. */
 final class TouchedKeyReporter {
     /* This class reads the unit's commands, not the plan. So it reports a key even if the target gets no command for it. */
 
@@ -21,8 +21,8 @@ final class TouchedKeyReporter {
         this.selection = selection;
     }
 
-    /** Tells the keys of the commands that {@link ReplicatedCommand} lists. Only the source can name those of the others. */
-    void tell(Unit unit) {
+    /** Reports the keys of the commands that {@link ReplicatedCommand} lists. Only the source can name those of the others. */
+    void report(Unit unit) {
         if (!touched.hasListeners()) {
             return;
         }
@@ -30,7 +30,7 @@ final class TouchedKeyReporter {
             ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
             if (command != null) {
                 try {
-                    tell(command, unit.database(i), unit.command(i));
+                    report(command, unit.database(i), unit.command(i));
                 } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException malformed) {
                     touched.everything();
                 }
@@ -38,44 +38,44 @@ final class TouchedKeyReporter {
         }
     }
 
-    /** Tells the keys that the source has named for a command. */
-    void tell(int database, List<byte[]> keys) {
+    /** Reports the keys that the source has named for a command. */
+    void report(int database, List<byte[]> keys) {
         if (touched.hasListeners()) {
-            keys.forEach(key -> tell(database, key));
+            keys.forEach(key -> report(database, key));
         }
     }
 
-    private void tell(ReplicatedCommand command, int database, CommandWords words) {
+    private void report(ReplicatedCommand command, int database, CommandWords words) {
         switch (command) {
-            case FLUSHDB -> tellAll(database, database);
-            case SWAPDB -> tellAll(Math.toIntExact(words.number(1)), Math.toIntExact(words.number(2)));
+            case FLUSHDB -> reportDatabases(database, database);
+            case SWAPDB -> reportDatabases(Math.toIntExact(words.number(1)), Math.toIntExact(words.number(2)));
             case FLUSHALL, SFLUSH, CLUSTER_FLUSHSLOT, TRIMSLOTS, CLUSTER_SYNCSLOTS -> touched.everything();
             case MOVE -> {
-                tell(database, words.bytes(1));
-                tell(EffectDecision.otherDatabase(command, words), words.bytes(1));
+                report(database, words.bytes(1));
+                report(EffectDecision.otherDatabase(command, words), words.bytes(1));
             }
             case COPY -> {
                 int other = EffectDecision.otherDatabase(command, words);
-                tell(database, words.bytes(1));
-                tell(other < 0 ? database : other, words.bytes(2));
+                report(database, words.bytes(1));
+                report(other < 0 ? database : other, words.bytes(2));
             }
             default -> {
                 // All keys, not only the destination: a key too many costs one comparison, a key too few a wrong
                 // verdict.
                 for (int place : command.keys().of(words)) {
-                    tell(database, words.bytes(place));
+                    report(database, words.bytes(place));
                 }
             }
         }
     }
 
-    private void tellAll(int one, int other) {
+    private void reportDatabases(int one, int other) {
         if (selection.hasDatabase(one) || selection.hasDatabase(other)) {
             touched.everything();
         }
     }
 
-    private void tell(int database, byte[] key) {
+    private void report(int database, byte[] key) {
         if (selection.copies(DatabaseKey.of(database, key))) {
             touched.key(database, key);
         }

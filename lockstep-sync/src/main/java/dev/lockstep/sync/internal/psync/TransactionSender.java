@@ -30,19 +30,19 @@ final class TransactionSender {
 
     /** How a transaction ended. */
     private record Ending(
-            SentTransaction of,
+            SentTransaction sent,
             Reply.@Nullable Failure refusal,
             @Nullable String trouble) {}
 
     private final ApplyQueue queue;
     private final TargetNodes primaries;
     private final KeysInDoubt doubts;
-    private final DoubtStore kept;
+    private final DoubtStore doubtStore;
     private final Consumer<String> diverged;
     private final byte[] field;
     private final long copyId;
     private final LinkedBlockingQueue<Ending> endings = new LinkedBlockingQueue<>();
-    private final Map<TargetNode, Integer> underWay = new HashMap<>();
+    private final Map<TargetNode, Integer> inFlight = new HashMap<>();
     private final Set<TargetNode> busy = new HashSet<>();
 
     /** @param diverged called at once, on an event loop, if a transaction failed and its effect is unknown */
@@ -51,12 +51,12 @@ final class TransactionSender {
             TargetNodes primaries,
             ShardRecord record,
             KeysInDoubt doubts,
-            DoubtStore kept,
+            DoubtStore doubtStore,
             Consumer<String> diverged) {
         this.queue = queue;
         this.primaries = primaries;
         this.doubts = doubts;
-        this.kept = kept;
+        this.doubtStore = doubtStore;
         this.diverged = diverged;
         this.field = TargetStore.fieldBytes(record.shardNumber());
         this.copyId = record.copyId();
@@ -66,39 +66,39 @@ final class TransactionSender {
         return queue;
     }
 
-    /** Sends what may be sent; waits a little for answers if some are due. */
-    void turn() throws RetryLaterException, InterruptedException {
+    /** Sends a batch to each idle node, and waits a little for replies if some are outstanding. */
+    void sendAndReceive() throws RetryLaterException, InterruptedException {
         sendAll();
         if (!busy.isEmpty()) {
-            settleAll();
+            receiveAll();
             sendAll();
         }
-        checkOutlets();
+        checkConnections();
     }
 
     /** Continues until these slots have nothing queued; all slots if null. */
     void drain(@Nullable Set<Integer> slots) throws RetryLaterException, InterruptedException {
         while (slots == null ? !queue.isEmpty() : !queue.isEmpty(slots)) {
             sendAll();
-            settleAll();
-            checkOutlets();
+            receiveAll();
+            checkConnections();
         }
     }
 
     /** Processes the finished transactions; waits a little if there is none. */
-    private void settleAll() throws RetryLaterException, InterruptedException {
+    private void receiveAll() throws RetryLaterException, InterruptedException {
         Ending ending = endings.poll(REPLY_WAIT_NANOS, TimeUnit.NANOSECONDS);
         for (; ending != null; ending = endings.poll()) {
-            settle(ending);
+            receive(ending);
         }
         storeDoubts();
     }
 
     void storeDoubts() throws RetryLaterException, InterruptedException {
-        kept.keep(doubts);
+        doubtStore.keep(doubts);
     }
 
-    private void checkOutlets() throws RetryLaterException {
+    private void checkConnections() throws RetryLaterException {
         for (TargetNode primary : primaries.all()) {
             primary.check();
         }
@@ -130,7 +130,7 @@ final class TransactionSender {
             replies += each.replies();
         }
         busy.add(primary);
-        underWay.put(primary, sent.size());
+        inFlight.put(primary, sent.size());
         int[] current = {0, 0};
         primary.send(out, replies, reply -> {
             SentTransaction each = sent.get(current[0]);
@@ -165,8 +165,8 @@ final class TransactionSender {
         }
     }
 
-    private void settle(Ending ending) throws RetryLaterException {
-        ApplyQueue.Transaction transaction = ending.of().transaction();
+    private void receive(Ending ending) throws RetryLaterException {
+        ApplyQueue.Transaction transaction = ending.sent().transaction();
         TargetNode primary = primaries.of(transaction.slot());
         Reply.Failure refusal = ending.refusal();
         if (refusal != null && refusal.isPassing()) {
@@ -181,12 +181,12 @@ final class TransactionSender {
             throw new DivergenceException(
                     "the transaction up to offset " + transaction.end() + " went wrong: " + ending.trouble());
         }
-        doubts.take();
+        doubts.addReported();
         if (!doubts.isEmpty()) {
             transaction.commands().forEach(command -> doubts.follow(command.database(), command.words()));
         }
         queue.committed(transaction);
-        if (underWay.merge(primary, -1, Integer::sum) == 0) {
+        if (inFlight.merge(primary, -1, Integer::sum) == 0) {
             busy.remove(primary);
         }
     }

@@ -8,10 +8,10 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Reads the units of a stream ahead, up to an offset if there is one. Confined to one thread. */
+/** Reads the units of a stream ahead, up to an offset that the caller may set. Confined to one thread. */
 final class UnitsAhead {
 
-    private static final int UNITS_TOGETHER = 1_000;
+    private static final int BATCH_UNITS = 1_000;
 
     private final CommandStream stream;
     private final ForeignCommands foreign;
@@ -30,7 +30,7 @@ final class UnitsAhead {
     }
 
     /** Whether the next unit is known to end after an offset. */
-    boolean holdsOneBehind(long offset) {
+    boolean nextEndsAfter(long offset) {
         return held != null && held.to() > offset;
     }
 
@@ -42,7 +42,7 @@ final class UnitsAhead {
         while (unit != null) {
             units.add(unit);
             room -= unit.to() - unit.from();
-            unit = units.size() < UNITS_TOGETHER && room > 0 ? next(0) : null;
+            unit = units.size() < BATCH_UNITS && room > 0 ? next(0) : null;
         }
         return units;
     }

@@ -108,10 +108,10 @@ class PlannerTest {
     @Test
     void timesHaveGraceUntilTheCopyIsLive() {
         Planner planner = planner(ONE);
-        planner.graceful(true);
+        planner.delayExpiry(true);
         Unit unit = unit(0, CommandWords.of("PEXPIREAT", "a", "5000"));
         assertThat(plan(planner, unit).local().get(0).get(0).words().number(2)).isEqualTo(5000 + ExpiryGrace.GRACE);
-        planner.graceful(false);
+        planner.delayExpiry(false);
         assertThat(plan(planner, unit).local().get(0).get(0).words().number(2)).isEqualTo(5000);
     }
 

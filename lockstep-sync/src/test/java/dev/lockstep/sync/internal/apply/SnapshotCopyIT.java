@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Test;
 /** A snapshot copied by a connection that others use as well. */
 class SnapshotCopyIT {
 
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final Throttle UNLIMITED =
             new Throttle(new RateLimit(0, System::nanoTime), new RateLimit(0, System::nanoTime));
     /** As many keys as there are between two marks, with the large one: a mark is the last thing that happens. */
@@ -50,7 +50,7 @@ class SnapshotCopyIT {
                         LocalRedis.standalone().config("rdbcompression", "no").start();
                 LocalDeployment target = LocalRedis.standalone().start();
                 TargetNode outlet =
-                        new TargetNode(Received.at(target.primary()), 1 << 20, System::nanoTime, PATIENCE, UNLIMITED)) {
+                        new TargetNode(Received.at(target.primary()), 1 << 20, System::nanoTime, TIMEOUT, UNLIMITED)) {
             source.primary().command("SETRANGE", "large", String.valueOf(2 * RdbSplitter.USUAL_WINDOW), "end");
             source.primary().command("EVAL", "for i = 1, " + SMALL_KEYS + " do redis.call('SET', i, i) end", "0");
             source.primary().command("SAVE");

@@ -12,29 +12,29 @@ import org.junit.jupiter.api.Test;
 
 class ShardProgressTest {
 
-    private final List<String> told = new ArrayList<>();
+    private final List<String> events = new ArrayList<>();
     private long nanos;
 
     private final ShardProgress progress = new ShardProgress("shard", () -> nanos, new CopyEvents(new SyncListener() {
         @Override
         public void phase(String shard, SyncProgress.Phase phase) {
-            told.add(shard + " " + phase);
+            events.add(shard + " " + phase);
         }
 
         @Override
         public void hindered(String shard, String why) {
-            told.add(shard + " " + why);
+            events.add(shard + " " + why);
         }
 
         @Override
         public void ended(String shard, RuntimeException why) {
-            told.add(shard + " " + why.getMessage());
+            events.add(shard + " " + why.getMessage());
             throw new IllegalStateException("a listener that fails");
         }
     }));
 
     @Test
-    void aListenerIsToldWhatChanges() {
+    void aListenerHearsOfChanges() {
         progress.phase(ShardRecord.Phase.COPY);
         progress.phase(ShardRecord.Phase.COPY);
         progress.setback("no connection");
@@ -46,7 +46,7 @@ class ShardProgressTest {
         progress.phase(ShardRecord.Phase.LIVE);
         progress.ended(new OperatorNeededException("it cannot go on"));
 
-        assertThat(told)
+        assertThat(events)
                 .containsExactly(
                         "shard FULL_COPY",
                         "shard no connection",

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncProgress;
-import dev.lockstep.sync.internal.copy.CutOverDecision.Calm;
+import dev.lockstep.sync.internal.copy.CutOverDecision.Baseline;
 import dev.lockstep.sync.internal.copy.CutOverDecision.Step;
 import dev.lockstep.sync.internal.copy.SourcePause.PausedAt;
 import dev.lockstep.topology.NodeAddress;
@@ -54,7 +54,7 @@ class CutOverDecisionTest {
         "two, history, A primary of the source was replaced",
     })
     void afterThePause(@Nullable String shard, String history, String outcome) {
-        Calm since = shard == null ? null : new Calm(0, Map.of(shard, history));
+        Baseline since = shard == null ? null : new Baseline(0, Map.of(shard, history));
         assertThat(outcome(() -> CutOverDecision.afterPause(since, PAUSED))).startsWith(outcome);
     }
 

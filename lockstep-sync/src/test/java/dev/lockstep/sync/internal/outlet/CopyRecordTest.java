@@ -20,7 +20,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class CopyRecordTest {
 
-    private static final String LANE = "generation=7 phase=LIVE history=" + "a".repeat(40)
+    private static final String SHARD_RECORD = "generation=7 phase=LIVE history=" + "a".repeat(40)
             + " offset=10 database=0 mark=0 mends=0 snapshot=1f slots=0-16383";
 
     private static Reply hash(String... words) {
@@ -31,8 +31,8 @@ class CopyRecordTest {
 
     @Test
     void whatTheFirstFormatLacksIsNotKnown() {
-        CopyRecord memory = CopyRecord.of(hash("selection", "everything", "1", LANE), OwnKeys.UNNAMED);
-        assertThat(memory.isBegun()).isTrue();
+        CopyRecord stored = CopyRecord.of(hash("selection", "everything", "1", SHARD_RECORD), OwnKeys.UNNAMED);
+        assertThat(stored.isBegun()).isTrue();
         assertThat(CopyRecord.of(hash("selection", "everything"), OwnKeys.UNNAMED)
                         .isBegun())
                 .as("it may have brought something before all shards were forgotten")
@@ -40,9 +40,9 @@ class CopyRecordTest {
         assertThat(CopyRecord.of(hash("selection", "everything", "format", "2"), OwnKeys.UNNAMED)
                         .isBegun())
                 .isFalse();
-        assertThat(memory.source()).isNull();
-        assertThat(memory.shards()).hasSize(1);
-        assertThat(memory.continues(Set.of("a".repeat(40)))).isTrue();
+        assertThat(stored.source()).isNull();
+        assertThat(stored.shards()).hasSize(1);
+        assertThat(stored.continues(Set.of("a".repeat(40)))).isTrue();
         assertThat(CopyRecord.of(hash(), OwnKeys.UNNAMED)).isEqualTo(CopyRecord.NOTHING);
     }
 

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What a target remembers, as texts and back. */
+/** What a target stores, written as text and read again. */
 class ShardRecordTest {
 
     private static final ShardRecord RECORD = new ShardRecord(
@@ -49,24 +49,27 @@ class ShardRecordTest {
     void theEarlierOfTwoRecordsSaysFromWhereOnToGoOn() {
         ShardRecord latest = RECORD.in(ShardRecord.Phase.LIVE).copiedTo(0);
         ShardRecord earlier = latest.at("former", 1000, 1);
-        assertThat(latest.until(latest)).isEqualTo(latest);
-        assertThat(earlier.until(latest)).isEqualTo(earlier);
-        assertThat(latest.until(earlier))
+        assertThat(latest.earliestWith(latest)).isEqualTo(latest);
+        assertThat(earlier.earliestWith(latest)).isEqualTo(earlier);
+        assertThat(latest.earliestWith(earlier))
                 .as("written by somebody who did not come to write the other")
                 .isEqualTo(earlier);
-        assertThat(latest.in(ShardRecord.Phase.BEHIND).until(latest).phase()).isEqualTo(ShardRecord.Phase.BEHIND);
-        assertThat(latest.until(latest.in(ShardRecord.Phase.BEHIND)).phase()).isEqualTo(ShardRecord.Phase.BEHIND);
-        assertThat(RECORD.copiedTo(5).until(RECORD).copiedTo()).isEqualTo(5);
+        assertThat(latest.in(ShardRecord.Phase.BEHIND).earliestWith(latest).phase())
+                .isEqualTo(ShardRecord.Phase.BEHIND);
+        assertThat(latest.earliestWith(latest.in(ShardRecord.Phase.BEHIND)).phase())
+                .isEqualTo(ShardRecord.Phase.BEHIND);
+        assertThat(RECORD.copiedTo(5).earliestWith(RECORD).copiedTo()).isEqualTo(5);
     }
 
     @Test
     void whatTheStreamDoesNotBringBackIsCopiedAnew() {
         ShardRecord latest = RECORD.in(ShardRecord.Phase.LIVE);
         ShardRecord earlier = latest.at("abc", 1000, 3);
-        assertThat(earlier.repaired().until(latest)).isEqualTo(earlier.repaired());
-        assertThatThrownBy(() -> earlier.until(latest.repaired())).isInstanceOf(DivergenceException.class);
-        assertThatThrownBy(() -> earlier.until(latest.owning(List.of()))).isInstanceOf(DivergenceException.class);
-        assertThat(latest.until(latest.owning(List.of())).slots())
+        assertThat(earlier.repaired().earliestWith(latest)).isEqualTo(earlier.repaired());
+        assertThatThrownBy(() -> earlier.earliestWith(latest.repaired())).isInstanceOf(DivergenceException.class);
+        assertThatThrownBy(() -> earlier.earliestWith(latest.owning(List.of())))
+                .isInstanceOf(DivergenceException.class);
+        assertThat(latest.earliestWith(latest.owning(List.of())).slots())
                 .as("nothing was applied since")
                 .isEmpty();
     }

@@ -24,13 +24,13 @@ class StoredSlotTest {
             hash.put(words.get(i), words.get(i + 1));
         }
         OwnKeys own = OwnKeys.named("shop");
-        String lane = TargetStore.field(1);
+        String field = TargetStore.field(1);
 
         assertThat(own.checkpoints(0)).isEqualTo("lockstep:ck:shop:{1bz}");
-        assertThat(hash).containsKeys(lane + ":" + Note.LIVE, lane + ":" + Note.EVICTED, Note.SOURCE.name());
-        ShardRecord record = ShardRecord.parse(1, hash.get(lane + ":sign:record"), own);
+        assertThat(hash).containsKeys(field + ":" + Note.LIVE, field + ":" + Note.EVICTED, Note.SOURCE.name());
+        ShardRecord record = ShardRecord.parse(1, hash.get(field + ":sign:record"), own);
         assertThat(record.phase()).isEqualTo(ShardRecord.Phase.LIVE);
-        assertThat(SlotCheckpoint.parse(hash.get(lane).getBytes(US_ASCII), own))
+        assertThat(SlotCheckpoint.parse(hash.get(field).getBytes(US_ASCII), own))
                 .isEqualTo(new SlotCheckpoint(record.copyId(), 44));
     }
 }

@@ -43,14 +43,14 @@ class CustodyTest {
     }
 
     @Test
-    void whatALaneLeavesNobodyHas() {
+    void theSlotsOfARemovedShardHaveNoHolder() {
         custody.leave(1);
         assertThat(custody.holder(3)).isEqualTo(Custody.NOBODY);
         assertThat(custody.shards()).containsExactly(Map.entry(0, "a"));
     }
 
     @Test
-    void aLaneIsWaitedForUntilItHasComeSoFar() throws InterruptedException {
+    void aCopyIsWaitedForUntilItHasReachedTheOffset() throws InterruptedException {
         custody.applied(0, 39, false);
         assertThat(custody.await(1, Map.of(0, 40L), () -> 0, 0)).isFalse();
         custody.applied(0, 40, false);
@@ -58,12 +58,12 @@ class CustodyTest {
     }
 
     @Test
-    void lanesThatWouldWaitForEachOtherDoNot() throws InterruptedException {
+    void copiesThatWouldWaitForEachOtherFail() throws InterruptedException {
         assertThat(custody.await(1, Map.of(0, 40L), () -> 0, 0)).isFalse();
         assertThatThrownBy(() -> custody.await(0, Map.of(1, 9L), () -> 0, 0))
                 .isInstanceOf(SlotsMovedException.class)
                 .hasMessageContaining("to and fro");
-        custody.goesOn(1);
+        custody.stopsWaiting(1);
         assertThat(custody.await(0, Map.of(1, 9L), () -> 0, 0)).isFalse();
     }
 }

@@ -56,7 +56,7 @@ class KeysInDoubtTest {
                         CommandWords.of("SUNIONSTORE", "d", OwnKeys.UNNAMED.checkpoints(0) + ":copy:2"),
                         ExpectedReply.ANY),
                 new TargetCommand.Mismatch("why"));
-        doubts.take();
+        doubts.addReported();
         assertThat(doubts.first(10)).containsExactly(key(0, "d"));
     }
 
@@ -67,13 +67,13 @@ class KeysInDoubtTest {
         Reply answer = new Reply.Many(List.of(new Reply.Count(-2), new Reply.Count(1)));
         TargetCommand.Mismatch why = Objects.requireNonNull(expiry.mismatch(answer));
         doubts.report(expiry, why);
-        doubts.take();
+        doubts.addReported();
         assertThat(doubts.fields(key(0, "h"))).hasSize(2);
         doubts.report(expiry, new TargetCommand.Mismatch("WRONGTYPE"));
-        doubts.take();
+        doubts.addReported();
         assertThat(doubts.fields(key(0, "h"))).as("all of it").isNull();
         doubts.report(expiry, why);
-        doubts.take();
+        doubts.addReported();
         assertThat(doubts.fields(key(0, "h"))).as("still all of it").isNull();
         doubts.repaired(key(0, "h"));
         assertThat(doubts.isEmpty()).isTrue();
@@ -81,13 +81,13 @@ class KeysInDoubtTest {
 
     @Test
     void eachIsToBeWrittenOnce() {
-        doubts.begin(List.of(key(0, "remembered")), true);
+        doubts.begin(List.of(key(0, "stored")), true);
         doubts.add(key(0, "new"));
-        doubts.add(key(0, "remembered"));
+        doubts.add(key(0, "stored"));
         assertThat(doubts.unwritten()).containsExactly(key(0, "new"));
         assertThat(doubts.unwritten()).isEmpty();
         doubts.repaired(key(0, "new"));
-        doubts.repaired(key(0, "remembered"));
+        doubts.repaired(key(0, "stored"));
         assertThat(doubts.isEmpty()).isTrue();
     }
 

@@ -63,7 +63,7 @@ class ResumeDecisionTest {
     }
 
     @Test
-    void whereNothingIsRememberedEverythingIsCopied() {
+    void withoutARecordEverythingIsCopied() {
         assertThat(ResumeDecision.of(null, ANOTHER_SNAPSHOT, false)).isEqualTo(START_OVER);
         assertThat(ResumeDecision.of(null, Arrived.NOTHING, false)).isEqualTo(ASK_FOR_SNAPSHOT);
     }

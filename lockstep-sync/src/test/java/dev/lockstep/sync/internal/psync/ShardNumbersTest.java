@@ -31,12 +31,12 @@ class ShardNumbersTest {
         return new Shard(name, List.of(slots), 1, primary, List.of());
     }
 
-    private static ShardRecord record(int lane, String history, SlotRange... slots) {
-        return new ShardRecord(lane, 7, ShardRecord.Phase.LIVE, history, 10, 0, 0, 0, "", List.of(slots));
+    private static ShardRecord record(int shardNumber, String history, SlotRange... slots) {
+        return new ShardRecord(shardNumber, 7, ShardRecord.Phase.LIVE, history, 10, 0, 0, 0, "", List.of(slots));
     }
 
     @Test
-    void whereNothingIsRememberedEachHasItsSlots() {
+    void withoutRecordsEachHasItsSlots() {
         ShardNumbers numbers = ShardNumbers.of(List.of(shard("a", slots(0, 9)), shard("b", slots(10, 19))), List.of());
         assertThat(numbers.unknown()).isNull();
         assertThat(numbers.shards()).containsOnlyKeys(1, 2);

@@ -11,15 +11,15 @@ import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import java.util.BitSet;
 import org.junit.jupiter.api.Test;
 
-/** The news are in the forms of Valkey 9.1 and Redis 8.8. The key "b" is in slot 3300. */
-class SlotImportsTest implements SlotImports.Lane {
+/** The events are in the forms of Valkey 9.1 and Redis 8.8. The key "b" is in slot 3300. */
+class SlotImportsTest implements SlotImports.Copy {
 
     private static final String ESTABLISH = "CLUSTER SYNCSLOTS ESTABLISH SOURCE id NAME job SLOTSRANGE 7 7 3300 3301";
 
     private final SlotImports imports = new SlotImports(this);
     private final BitSet own = new BitSet();
     private boolean succeeds = true;
-    private boolean graceful = true;
+    private boolean delaysExpiry = true;
     private long offset;
 
     @Override
@@ -39,8 +39,8 @@ class SlotImportsTest implements SlotImports.Lane {
     }
 
     @Override
-    public boolean isGraceful() {
-        return graceful;
+    public boolean delaysExpiry() {
+        return delaysExpiry;
     }
 
     private String follow(String command) throws Exception {
@@ -103,8 +103,8 @@ class SlotImportsTest implements SlotImports.Lane {
     }
 
     @Test
-    void aLiveLaneFallsBehindBeforeItWaits() {
-        graceful = false;
+    void aLiveCopyFallsBehindBeforeItWaits() {
+        delaysExpiry = false;
         assertThatThrownBy(() -> follow(ESTABLISH)).isInstanceOf(RetryLaterException.class);
     }
 }

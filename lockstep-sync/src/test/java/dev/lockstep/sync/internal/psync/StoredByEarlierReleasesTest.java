@@ -40,23 +40,23 @@ class StoredByEarlierReleasesTest {
 
     @Test
     void theFirstFormatIsReadWhole(@TempDir Path folder) throws Exception {
-        CopyRecord memory = CopyRecord.of(hash("471e93b/lanes.txt"), OwnKeys.UNNAMED);
-        assertThat(memory.selection()).isEqualTo(Selection.ALL.toString());
-        assertFollowsItsSpool(memory, "471e93b", folder);
+        CopyRecord stored = CopyRecord.of(hash("471e93b/lanes.txt"), OwnKeys.UNNAMED);
+        assertThat(stored.selection()).isEqualTo(Selection.ALL.toString());
+        assertFollowsItsSpool(stored, "471e93b", folder);
     }
 
     @Test
     void theSecondFormatIsReadWhole(@TempDir Path folder) throws Exception {
         OwnKeys own = OwnKeys.named("shop");
-        CopyRecord memory = CopyRecord.of(hash("df8f11e3/lanes.txt"), own);
-        assertThat(memory.source())
+        CopyRecord stored = CopyRecord.of(hash("df8f11e3/lanes.txt"), own);
+        assertThat(stored.source())
                 .isEqualTo(new DeploymentIdentity(Deployment.Mode.STANDALONE, "", Set.of("127.0.0.1:48243")));
-        Selection selection = Selection.parse(Objects.requireNonNull(memory.selection()));
+        Selection selection = Selection.parse(Objects.requireNonNull(stored.selection()));
         assertThat(selection.databases()).containsExactlyInAnyOrder(0, 1);
         assertThat(selection.databaseAtTarget(1)).isEqualTo(2);
         assertThat(selection.nameAtTarget(new byte[] {'n'})).asString().isEqualTo("shop:n");
-        assertThat(selection).as("a copy resumes only with the same text").hasToString(memory.selection());
-        assertFollowsItsSpool(memory, "df8f11e3", folder);
+        assertThat(selection).as("a copy resumes only with the same text").hasToString(stored.selection());
+        assertFollowsItsSpool(stored, "df8f11e3", folder);
 
         CopyRegister.Listed copies = CopyRegister.Listed.of(hash("df8f11e3/register.txt"), null);
         assertThat(copies.hasUnnamed()).isFalse();
@@ -65,15 +65,15 @@ class StoredByEarlierReleasesTest {
                 .contains("could write the same keys as the copy 'shop'");
     }
 
-    private static void assertFollowsItsSpool(CopyRecord memory, String release, Path folder) throws Exception {
+    private static void assertFollowsItsSpool(CopyRecord stored, String release, Path folder) throws Exception {
         Path copy = Files.createDirectory(folder.resolve("generation-000001"));
         try (Stream<Path> files = Files.list(STORED.resolve(release).resolve("generation-000001"))) {
             for (Path file : files.toList()) {
                 Files.copy(file, copy.resolve(file.getFileName()));
             }
         }
-        assertThat(memory.isBegun()).isTrue();
-        ShardRecord record = memory.shards().get(0);
+        assertThat(stored.isBegun()).isTrue();
+        ShardRecord record = stored.shards().get(0);
         try (Spool spool = Spool.open(folder, SpoolLimits.of(1 << 20))) {
             assertThat(spool.findings()).isEmpty();
             Generation generation = Objects.requireNonNull(spool.current());

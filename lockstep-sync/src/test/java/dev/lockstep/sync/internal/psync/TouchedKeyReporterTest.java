@@ -15,19 +15,19 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class TouchedKeyReporterTest implements TouchedKeys.Listener {
 
-    private final List<String> told = new ArrayList<>();
+    private final List<String> reported = new ArrayList<>();
 
     @Override
     public void key(int database, byte[] key) {
-        told.add(database + ":" + new String(key, UTF_8));
+        reported.add(database + ":" + new String(key, UTF_8));
     }
 
     @Override
     public void everything() {
-        told.add("everything");
+        reported.add("everything");
     }
 
-    private TouchedKeyReporter touches() {
+    private TouchedKeyReporter reporter() {
         TouchedKeys touched = new TouchedKeys();
         touched.add(this);
         return new TouchedKeyReporter(touched, Selection.parse("databases=1,2 exclude=x*"));
@@ -49,18 +49,18 @@ class TouchedKeyReporterTest implements TouchedKeys.Listener {
             CLUSTER FLUSHSLOT 5     | everything
             MSETEX many a v         | everything
             """)
-    void tellsTheSelectedKeysOfACommand(String command, String expected) {
-        touches()
-                .tell(new Unit(
+    void reportsTheSelectedKeysOfACommand(String command, String expected) {
+        reporter()
+                .report(new Unit(
                         0, 9, new CommandWords[] {CommandWords.of(command.split(" ", -1))}, new int[] {1}, 1, false));
 
-        assertThat(String.join(" ", told)).isEqualTo(expected);
+        assertThat(String.join(" ", reported)).isEqualTo(expected);
     }
 
     @Test
-    void tellsTheSelectedKeysThatTheSourceHasNamed() {
-        touches().tell(2, List.of("x".getBytes(UTF_8), "a".getBytes(UTF_8)));
+    void reportsTheSelectedKeysThatTheSourceHasNamed() {
+        reporter().report(2, List.of("x".getBytes(UTF_8), "a".getBytes(UTF_8)));
 
-        assertThat(told).containsExactly("2:a");
+        assertThat(reported).containsExactly("2:a");
     }
 }
