@@ -239,10 +239,6 @@ final class KeysInDoubt {
         return keys.isEmpty();
     }
 
-    int size() {
-        return keys.size();
-    }
-
     /** The target holds the stream up to this offset, except for the keys that are in doubt. */
     void appliedUpTo(long offset) {
         frontier = offset;
