@@ -24,7 +24,7 @@ final class ServingRules {
     private static final long APART_MILLIS = 2_000;
 
     static final List<Rule> ALL = List.of(
-            Rule.now(NoPrimary.CODE, Set.of(), ServingRules::noPrimary),
+            Rule.now("no-primary", Set.of(), ServingRules::noPrimary),
             Rule.now("writes-refused", Set.of(INFO), ServingRules::writesRefused),
             Rule.now("two-primaries", Set.of(), ServingRules::twoPrimaries),
             Rule.now("replica-down", Set.of(), ServingRules::replicaDown),
