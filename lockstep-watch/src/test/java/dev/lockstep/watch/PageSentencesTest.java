@@ -42,10 +42,12 @@ class PageSentencesTest {
                                         + "|FollowDecision|HandshakeLimit|InfoText|ProblemText|Node|NodeProbe|OneShard|PrimaryDecision"
                                         + "|ProbeConnection|Problem|Promise|SecretFile|SentinelProbe|ServerProbe|Shard|TopologyWatcher")));
         MADE.addAll(Sentences.in(sources(
-                "sync", "PsyncRefusal|PsyncSource|ReplicaLane|RetryLaterException|ServerLinkOpener|SourceConnection")));
+                "sync", "PsyncConnection|PsyncRefusal|PsyncSource|RetryLaterException|ServerLinkOpener|ShardArrival")));
         MADE.addAll(Sentences.in(sources("sync", "ClosedFiles|FolderReader|CheckedText")));
         MADE.addAll(Sentences.passedTo(
-                "RetryLaterException|SlotsMovedException|Trouble|hindered|setback|startOver", sources("sync", ".*")));
+                "RetryLaterException|slotsMoving|SlotsMovedException|Trouble|hindered|setback|startOver",
+                sources("sync", ".*")));
+        MADE.addAll(Sentences.passedTo("now", sources("sync", "ShardCopy")));
         MADE.addAll(Sentences.passedTo("Comparison", sources("cli", "RepeatedComparison")));
 
         Pattern entry = Pattern.compile("(?m)^(\\+ )?(\\S.*)\\n +(.+)");

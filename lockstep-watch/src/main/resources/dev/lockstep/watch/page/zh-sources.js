@@ -263,9 +263,9 @@ no connection to {}: {}
     无法连接 {1}：{2}
 no connection to {} within {} ms
     在 {2} 毫秒内没能连上 {1}
-it refuses user '{}': {}
++ it refuses user '{}': {}
     它拒绝了用户 '{1}'：{2}
-it asks for a password, and none is given: {}
++ it asks for a password, and none is given: {}
     它要求密码，但没有提供：{1}
 no answer within {} ms (connectTimeout)
     {1} 毫秒内没有响应（connectTimeout）
