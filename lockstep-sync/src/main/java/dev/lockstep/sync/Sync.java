@@ -82,7 +82,7 @@ public final class Sync implements AutoCloseable {
     /**
      * Waits until the target follows every shard of the source, and has once held everything that the source was last seen to have
      * written. The source is asked at the start, and then at each heartbeat. A source that is copied key by key is asked at this call,
-     * unless an earlier call has returned false: this one takes over its question then, so that polling succeeds. If the answer came
+     * unless an earlier call has returned false: this one takes over its request then, so that polling succeeds. If the answer came
      * between the two calls, only a bound of less than a second accepts it.
      *
      * @return false if the bound passed first

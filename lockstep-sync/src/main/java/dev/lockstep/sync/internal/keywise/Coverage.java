@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.keywise.CommandCounts.Untold;
+import dev.lockstep.sync.internal.keywise.CommandCounts.Unreported;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
 import dev.lockstep.sync.internal.server.ChangeFeed;
 import dev.lockstep.sync.internal.source.ChangeDetection;
@@ -14,26 +14,29 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** Watches the source for one session: turns its feeds and its counters into marks, and the rest into gaps. Confined to one thread. */
+/**
+ * Marks each key that the source reports as changed. If a report may be missing, asks for a round over all keys. It serves one session,
+ * and is confined to one thread.
+ */
 final class Coverage implements AutoCloseable {
 
     private enum Trust {
-        /** The feeds may be switched off, or tell only of some commands. */
+        /** The feeds may be switched off, or report only some commands. */
         UNPROVEN,
-        BELIEVED,
-        /** There is no feed, or it has kept silent about a change. */
+        TRUSTED,
+        /** There is no feed, or it has failed to report a change. */
         NONE
     }
 
-    /** Among so many keys of a database the copy looks for one that has outlasted a flush. */
-    private static final int WITNESSES = 100;
+    /** After a flush, the copy searches so many keys of a database for one that has survived it. */
+    private static final int SAMPLE_KEYS = 100;
 
     private final SourcePrimaries source;
     private final Set<Integer> databases;
     private final Selection selection;
     private final Flushes flushes = new Flushes();
     private final Marks marks;
-    private final QuietKeys quiet;
+    private final QuietKeys silentKeys;
     private final RoundPlan plan;
     private final ChangeDetection.Kind kind;
     private final List<NodeFeeds> feeds = new ArrayList<>();
@@ -44,21 +47,22 @@ final class Coverage implements AutoCloseable {
     /** @param databases the source's databases of which the target may have keys; the session adds to them */
     Coverage(
             SourcePrimaries source,
-            ChangeDetection news,
+            ChangeDetection detection,
             KeywiseCopier.Setup setup,
             Marks marks,
-            QuietKeys quiet,
+            QuietKeys silentKeys,
             RoundPlan plan,
             Set<Integer> databases) {
         this.source = source;
         this.databases = databases;
         this.selection = setup.context().selection().atSource();
         this.marks = marks;
-        this.quiet = quiet;
+        this.silentKeys = silentKeys;
         this.plan = plan;
-        this.kind = news.kind();
-        this.certain = news.certain();
-        this.trust = kind == ChangeDetection.Kind.NONE ? Trust.NONE : news.certain() ? Trust.BELIEVED : Trust.UNPROVEN;
+        this.kind = detection.kind();
+        this.certain = detection.certain();
+        this.trust =
+                kind == ChangeDetection.Kind.NONE ? Trust.NONE : detection.certain() ? Trust.TRUSTED : Trust.UNPROVEN;
         for (NodeAddress node : kind == ChangeDetection.Kind.NONE ? List.<NodeAddress>of() : source.addresses()) {
             feeds.add(new NodeFeeds(
                     listener -> kind == ChangeDetection.Kind.TRACKING
@@ -70,31 +74,31 @@ final class Coverage implements AutoCloseable {
         }
     }
 
-    /** Replaces broken feeds, and owes a round for each gap. */
-    void mend() throws RetryLaterException, InterruptedException {
-        if (flushes.next() && !wereSpared()) {
-            plan.flush();
+    /** Replaces broken feeds, and requests a round if reports may be missing. */
+    void repairFeeds() throws RetryLaterException, InterruptedException {
+        if (flushes.advance() && !flushesSparedCopiedDatabases()) {
+            plan.noteFlush();
         }
         boolean gap = false;
         for (NodeFeeds node : feeds) {
-            gap |= node.mend();
+            gap |= node.repair();
         }
         if (marks.takeGap() || gap) {
-            plan.gap();
+            plan.noteGap();
         }
     }
 
     /** Whether the latest flushes have certainly emptied only databases that are not copied. A feed that fails here causes a gap. */
-    private boolean wereSpared() throws RetryLaterException, InterruptedException {
-        if (!isBelieved()) {
+    private boolean flushesSparedCopiedDatabases() throws RetryLaterException, InterruptedException {
+        if (!areFeedsTrusted()) {
             return false;
         }
         List<List<DatabaseKey>> pages = new ArrayList<>();
         for (Primary primary : source.all()) {
             for (int database : databases) {
                 if (selection.hasDatabase(database)) {
-                    pages.add(
-                            new SourceScan(source, Map.of(primary, List.of(database)), Selection.ALL).page(WITNESSES));
+                    pages.add(new SourceScan(source, Map.of(primary, List.of(database)), Selection.ALL)
+                            .page(SAMPLE_KEYS));
                 }
             }
         }
@@ -102,43 +106,43 @@ final class Coverage implements AutoCloseable {
         return pages.stream().allMatch(page -> page.stream().anyMatch(key -> flushes.isOlder(key.name())));
     }
 
-    /** Call it each second, after {@link #count}. */
-    void beat() {
-        feeds.forEach(NodeFeeds::beat);
+    /** Call it each second, after {@link #readCounters} has shown that the primaries answer. */
+    void pingFeeds() {
+        feeds.forEach(NodeFeeds::ping);
     }
 
-    /** Reads the counters, and marks what they show. Returns whether libraries of functions may have changed. */
-    boolean count() throws RetryLaterException, InterruptedException {
+    /** Reads the source's command counts, and marks the keys that they put in doubt. Returns whether functions may have changed. */
+    boolean readCounters() throws RetryLaterException, InterruptedException {
         if (kind == ChangeDetection.Kind.EVENTS
                 && certain
                 && !source.askAll(ChangeDetection.GET_SETTING).stream().allMatch(ChangeDetection::sendsAllEvents)) {
             throw new RetryLaterException("the source's notify-keyspace-events does not hold E and A any more");
         }
         List<CommandCounts> before = counts;
-        counts = source.askAll(CommandCounts.QUESTION).stream()
+        counts = source.askAll(CommandCounts.INFO).stream()
                 .map(CommandCounts::of)
                 .toList();
-        Set<Untold> untold = new HashSet<>();
+        Set<Unreported> unreported = new HashSet<>();
         for (int i = 0; i < before.size(); i++) {
-            untold.addAll(counts.get(i).since(before.get(i), kind));
+            unreported.addAll(counts.get(i).since(before.get(i), kind));
         }
-        if (untold.contains(Untold.EVERYTHING)) {
-            plan.gap();
-        } else if (untold.contains(Untold.FLUSH)) {
-            plan.flush();
+        if (unreported.contains(Unreported.EVERYTHING)) {
+            plan.noteGap();
+        } else if (unreported.contains(Unreported.FLUSH)) {
+            plan.noteFlush();
         }
-        for (Untold keys : List.of(Untold.STREAMS, Untold.HYPERLOGLOGS)) {
-            if (untold.contains(keys) && !quiet.mark(keys, marks)) {
-                plan.owe();
+        for (Unreported keys : List.of(Unreported.STREAMS, Unreported.HYPERLOGLOGS)) {
+            if (unreported.contains(keys) && !silentKeys.mark(keys, marks)) {
+                plan.request();
             }
         }
-        return untold.contains(Untold.FUNCTIONS);
+        return unreported.contains(Unreported.FUNCTIONS);
     }
 
-    /** Returns when all that the feeds have to tell of the time before this call is marked, or a gap. */
+    /** Returns when each change before this call is marked, or a round is requested for it. */
     void fence() throws RetryLaterException, InterruptedException {
         awaitFence();
-        mend();
+        repairFeeds();
     }
 
     private void awaitFence() throws InterruptedException {
@@ -148,36 +152,41 @@ final class Coverage implements AutoCloseable {
         }
     }
 
-    /** Whether the feeds tell of each change that feeds can tell of. */
-    boolean isBelieved() {
-        return trust == Trust.BELIEVED;
+    /** Whether the feeds are taken to report each change that their kind can report. */
+    boolean areFeedsTrusted() {
+        return trust == Trust.TRUSTED;
     }
 
-    /** Whether marks and gaps account for every change. If not, only a round does. */
-    boolean isComplete() {
-        return isBelieved() && counts.stream().allMatch(CommandCounts::areKnown);
+    /** Whether feeds and command counts together reveal every change. If not, only a round does. */
+    boolean seesAllChanges() {
+        return areFeedsTrusted() && counts.stream().allMatch(CommandCounts::areKnown);
     }
 
-    /** As {@link #isComplete}, and the source has said so itself. Events that have not failed yet may be on for some commands only. */
-    boolean isProof() {
-        return certain && isComplete();
+    /**
+     * As {@link #seesAllChanges}, and the source's settings confirm it. Events that never failed may still be on for some commands only.
+     */
+    boolean provablySeesAllChanges() {
+        return certain && seesAllChanges();
     }
 
-    /** Whether a change that a round finds must have been told. Without counters it may stem from a flush or a swap. */
-    boolean isAnswerable() {
+    /**
+     * Whether an unreported change, found by a round, proves the feeds unreliable. Without command counts, FLUSHDB or SWAPDB may have
+     * caused it.
+     */
+    boolean canAuditFeeds() {
         return trust != Trust.NONE
-                && plan.hasDone(plan.afterGap())
+                && plan.hasCompleted(plan.afterGapOrFlush())
                 && counts.stream().allMatch(CommandCounts::areKnown);
     }
 
-    void distrust() {
+    void distrustFeeds() {
         trust = Trust.NONE;
     }
 
-    /** A whole round has found no change that was not told. That proves feeds which have told something. */
-    void vindicate() {
-        if (trust == Trust.UNPROVEN && feeds.stream().allMatch(NodeFeeds::hasTold)) {
-            trust = Trust.BELIEVED;
+    /** Call it when a complete round has found no unreported change. It trusts the feeds if every primary has reported some key. */
+    void trustFeeds() {
+        if (trust == Trust.UNPROVEN && feeds.stream().allMatch(NodeFeeds::hasReportedKeys)) {
+            trust = Trust.TRUSTED;
         }
     }
 

@@ -6,8 +6,8 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Remembers what was last put in place for each key, so that a round writes only what has changed. It is right only as long as the
- * target has lost nothing. A key that finds no room is written each time. Confined to one thread.
+ * Remembers a hash of the value that was last written to the target for each key, so that a round writes only what has changed. That holds
+ * only while the target loses nothing. A key for which the table has no room is written each time. Confined to one thread.
  */
 final class Digests {
 
@@ -18,7 +18,7 @@ final class Digests {
     private static final int FIRST_ENTRIES = 1 << 10;
     private static final long LENGTH_BITS = 0xffff;
 
-    /** How a value differs from the one that was last put in place. */
+    /** How a value differs from the one that was last written. */
     enum Change {
         NONE,
         /** It has other bytes of the same length, which the reordering of a hash table causes too. */
@@ -27,7 +27,7 @@ final class Digests {
         EXPIRY,
         /** The key had no value. */
         NEW,
-        /** The key found no room, or had no value. */
+        /** The key is not in the table, which has been full: it may have had a value. */
         UNKNOWN
     }
 
@@ -44,11 +44,11 @@ final class Digests {
     }
 
     /**
-     * Remembers a value that is about to be put in place.
+     * Remembers a value that is about to be written.
      *
-     * @param slack by how many milliseconds two readings of the same expiry time may differ
+     * @param toleranceMillis by how much two readings of the same expiry time may differ
      */
-    Change put(DatabaseKey key, byte[] payload, long expireAt, long slack) {
+    Change put(DatabaseKey key, byte[] payload, long expireAt, long toleranceMillis) {
         long name = hash(key, null);
         long value = (hash(key, payload) & ~LENGTH_BITS) | (payload.length & LENGTH_BITS);
         int at = find(name);
@@ -63,7 +63,7 @@ final class Digests {
             size++;
         } else if (table[at + 1] != value) {
             change = ((table[at + 1] ^ value) & LENGTH_BITS) == 0 ? Change.BYTES : Change.LENGTH;
-        } else if (Math.abs(table[at + 2] - expireAt) > slack) {
+        } else if (Math.abs(table[at + 2] - expireAt) > toleranceMillis) {
             change = Change.EXPIRY;
         } else {
             return Change.NONE;
@@ -80,10 +80,10 @@ final class Digests {
         if (table[hole] == 0) {
             return false;
         }
-        boolean lasting = table[hole + 2] < 0;
+        boolean wasPersistent = table[hole + 2] < 0;
         table[hole] = 0;
         size--;
-        // The entries behind the hole may have passed over it.
+        // The following entries may have been placed past this one, and must stay reachable.
         for (int at = next(hole); table[at] != 0; at = next(at)) {
             long name = table[at];
             table[at] = 0;
@@ -91,7 +91,7 @@ final class Digests {
             System.arraycopy(table, at, table, place, WIDTH);
             table[place] = name;
         }
-        return lasting;
+        return wasPersistent;
     }
 
     private boolean makeRoom() {

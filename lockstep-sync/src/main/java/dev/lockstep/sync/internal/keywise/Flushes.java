@@ -5,11 +5,11 @@ import java.util.HashSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** The flushes of which tracking has told, and the names that were written since. Thread-safe. */
+/** The flushes that tracking has reported, and the keys that were written since. Thread-safe. */
 final class Flushes {
 
-    /* Tracking does not tell which database was emptied. But it tells of each key that is written afterwards. So a database was
-     * spared if it has a key of which no feed has told since the flush. */
+    /* Tracking does not say which database was emptied. But it reports each key that is written afterwards. So a database was spared
+     * if it has a key that no feed has reported since the flush. */
 
     private static final int MOST_BYTES = 4 << 20;
     private static final int OVERHEAD = 120;
@@ -26,31 +26,31 @@ final class Flushes {
         }
     }
 
-    private @Nullable Written waiting;
-    private @Nullable Written judged;
+    private @Nullable Written pending;
+    private @Nullable Written current;
 
     synchronized void flushed() {
-        waiting = waiting == null ? new Written() : waiting;
+        pending = pending == null ? new Written() : pending;
     }
 
     synchronized void written(byte[] name) {
-        if (waiting != null) {
-            waiting.add(name);
+        if (pending != null) {
+            pending.add(name);
         }
-        if (judged != null) {
-            judged.add(name);
+        if (current != null) {
+            current.add(name);
         }
     }
 
-    /** Turns from the flushes of the last call to those since. Returns whether there are any. */
-    synchronized boolean next() {
-        judged = waiting;
-        waiting = null;
-        return judged != null;
+    /** Moves on to the flushes that were reported since the last call. Returns whether there are any. */
+    synchronized boolean advance() {
+        current = pending;
+        pending = null;
+        return current != null;
     }
 
-    /** Whether a key that the source had after {@link #next} is older than those flushes. The feeds must have passed a fence since. */
+    /** Whether a key that the source had after {@link #advance} is older than those flushes. The feeds must have passed a fence since. */
     synchronized boolean isOlder(ByteBuffer name) {
-        return judged != null && judged.bytes <= MOST_BYTES && !judged.names.contains(name);
+        return current != null && current.bytes <= MOST_BYTES && !current.names.contains(name);
     }
 }

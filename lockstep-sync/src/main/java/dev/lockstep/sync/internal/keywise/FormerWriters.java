@@ -11,14 +11,14 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Ends the target's connections of earlier sessions. What one of them sent may still be on its way, and would replace a later value.
- * Confined to one thread.
+ * Kills the connections that earlier sessions had to the target. A write that one of them sent may still be in transit, and would
+ * overwrite a later value. Confined to one thread.
  */
 final class FormerWriters {
 
     private final Map<NodeAddress, Long> ids = new HashMap<>();
 
-    /** Must precede the session's first write. A user who may not call CLIENT ID does without this. */
+    /** Must precede the session's first write. It does nothing if the user may not call CLIENT ID. */
     void replaceBy(TargetNodes target) throws RetryLaterException, InterruptedException {
         for (TargetNode primary : target.all()) {
             ServerConnection node = primary.connection();
@@ -27,7 +27,7 @@ final class FormerWriters {
             if (former >= 0 && former < own) {
                 String list = String.valueOf(
                         node.ask("CLIENT", "LIST", "TYPE", "NORMAL").string());
-                if (haveOneName(list, former, own)) {
+                if (haveSameName(list, former, own)) {
                     node.ask("CLIENT", "KILL", "ID", Long.toString(former));
                 }
             }
@@ -36,7 +36,7 @@ final class FormerWriters {
     }
 
     /** A server that has restarted may have given the former id to another client, such as another named copy. */
-    static boolean haveOneName(String clients, long former, long own) {
+    static boolean haveSameName(String clients, long former, long own) {
         List<String> names = clients.lines()
                 .filter(line -> line.startsWith("id=" + former + " ") || line.startsWith("id=" + own + " "))
                 .map(line -> String.valueOf(Ownership.field(line, "name=")))

@@ -15,7 +15,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 
-/** Makes the target's libraries of functions equal to the source's. No feed tells of them. */
+/** Makes the target's libraries of functions equal to the source's. No feed reports their changes. */
 final class FunctionCopy {
 
     private static final CommandWords LIST = CommandWords.of("FUNCTION", "LIST", "WITHCODE");
@@ -26,8 +26,8 @@ final class FunctionCopy {
     static void run(SourcePrimaries source, TargetNodes target, Consumer<String> leftOut)
             throws RetryLaterException, InterruptedException {
         Map<String, ByteBuffer> wanted = new TreeMap<>();
-        for (Reply told : source.askAll(LIST)) {
-            if (told instanceof Reply.Failure failure) {
+        for (Reply reply : source.askAll(LIST)) {
+            if (reply instanceof Reply.Failure failure) {
                 if (failure.isPassing()) {
                     throw new RetryLaterException("the source answered FUNCTION LIST with: " + failure.text());
                 }
@@ -37,10 +37,10 @@ final class FunctionCopy {
                 }
                 return;
             }
-            libraries(told).forEach(wanted::putIfAbsent);
+            libraries(reply).forEach(wanted::putIfAbsent);
         }
         for (ServerConnection node : target.connections()) {
-            // A target without functions is in the way only if the source has some.
+            // A target that lacks FUNCTION is an error only if the source has libraries.
             Map<String, ByteBuffer> present = libraries(wanted.isEmpty() ? node.askOrError(LIST) : node.ask(LIST));
             if (target.own().isNamed()) {
                 present.keySet().retainAll(wanted.keySet()); // the others may belong to other copies
@@ -69,7 +69,7 @@ final class FunctionCopy {
                 refused.put(library.getKey(), library.getValue());
             }
         }
-        // A function may have moved from one library to another, whose old form still has its name.
+        // A function may have moved between libraries, and the old version of the other library still holds its name.
         for (String name : refused.keySet()) {
             if (present.containsKey(name)) {
                 node.ask("FUNCTION", "DELETE", name);

@@ -13,8 +13,8 @@ import java.util.Locale;
 /** Makes single keys of the target equal to the source's, as fast as the user allows. Confined to one thread. */
 final class KeyCopier {
 
-    /** The values that are asked for together wait in the source's output buffer. */
-    private static final long TOGETHER_BYTES = 4 << 20;
+    /** The values of one pipeline wait in the source's output buffer, so their size is limited. */
+    private static final long PIPELINE_BYTES = 4 << 20;
 
     /** The most that sync rewrites in memory, and that a server takes in one argument by default. */
     private static final long MOST_BYTES = 512L << 20;
@@ -24,7 +24,7 @@ final class KeyCopier {
 
     /**
      * @param unread the keys that could not be read at this moment
-     * @param changed those that have certainly changed in a way that a feed tells
+     * @param changed the keys that have certainly changed, in a way that a feed should have reported
      */
     record Outcome(List<DatabaseKey> unread, List<DatabaseKey> changed) {}
 
@@ -34,7 +34,7 @@ final class KeyCopier {
     private final KeywiseCopier.Setup setup;
     private final Marks marks;
     private final Digests digests;
-    private final QuietKeys quiet;
+    private final QuietKeys silentKeys;
     private final ReadPace pace;
     private final StuckKeys stuck;
 
@@ -43,7 +43,7 @@ final class KeyCopier {
             ValueWriter writer,
             KeywiseCopier.Setup setup,
             Marks marks,
-            QuietKeys quiet,
+            QuietKeys silentKeys,
             ReadPace pace,
             StuckKeys stuck) {
         this.reader = reader;
@@ -52,7 +52,7 @@ final class KeyCopier {
         this.setup = setup;
         this.marks = marks;
         this.digests = new Digests(setup.heapBytes() / 8, context.newHash());
-        this.quiet = quiet;
+        this.silentKeys = silentKeys;
         this.pace = pace;
         this.stuck = stuck;
     }
@@ -60,7 +60,7 @@ final class KeyCopier {
     /**
      * After an exception this object is of no further use, because its digests are ahead of the target.
      *
-     * @param marked whether marks name these keys, and not a round
+     * @param marked true if the keys come from marks, false if from a round
      */
     Outcome copy(List<DatabaseKey> keys, boolean marked) throws RetryLaterException, InterruptedException {
         Outcome outcome = new Outcome(new ArrayList<>(), new ArrayList<>());
@@ -68,18 +68,18 @@ final class KeyCopier {
         long[] sizes = reader.sizes(keys);
         for (int from = 0, to = 0; from < sizes.length; from = to) {
             int largest = from;
-            for (long sum = 0; to < sizes.length && (to == from || sum + sizes[to] <= TOGETHER_BYTES); to++) {
+            for (long sum = 0; to < sizes.length && (to == from || sum + sizes[to] <= PIPELINE_BYTES); to++) {
                 checkFits(keys.get(to), sizes[to]);
                 sum += sizes[to];
                 largest = sizes[to] > sizes[largest] ? to : largest;
             }
-            List<DatabaseKey> together = keys.subList(from, to);
+            List<DatabaseKey> batch = keys.subList(from, to);
             try {
-                put(reader.read(together, outcome.unread()), marked, outcome);
+                put(reader.read(batch, outcome.unread()), marked, outcome);
             } catch (RetryLaterException e) {
                 throw stuck.failed(keys.get(largest), sizes[largest], e);
             }
-            together.forEach(stuck::arrived);
+            batch.forEach(stuck::arrived);
         }
         return outcome;
     }
@@ -103,26 +103,26 @@ final class KeyCopier {
 
     private void put(List<Value> values, boolean marked, Outcome outcome)
             throws RetryLaterException, InterruptedException {
-        List<ValueWriter.Value> due = new ArrayList<>();
+        List<ValueWriter.Value> toWrite = new ArrayList<>();
         long bytes = 0;
         for (Value value : values) {
             boolean differs = differs(value, outcome);
             if (differs && belongsInTarget(value)) {
-                due.add(new ValueWriter.Value(
+                toWrite.add(new ValueWriter.Value(
                         context.selection().atTarget(value.key()), value.payload(), value.expireAt()));
             }
-            // A key that has changed and changed back may have been compared in between.
+            // A comparison may have seen a key between a change and its reversal, so it must check the key again.
             if ((differs || marked) && context.touched().hasListeners()) {
-                DatabaseKey there = context.selection().atTarget(value.key());
-                context.touched().key(there.database(), there.bytes());
+                DatabaseKey targetKey = context.selection().atTarget(value.key());
+                context.touched().key(targetKey.database(), targetKey.bytes());
             }
             byte[] payload = value.payload();
             if (payload != null) {
                 bytes += payload.length;
-                marks.rest(value.key(), payload.length);
+                marks.delayNextRead(value.key(), payload.length);
             }
         }
-        writer.put(due);
+        writer.put(toWrite);
         for (Value value : values) {
             byte[] payload = value.payload();
             if (marked) {
@@ -137,21 +137,21 @@ final class KeyCopier {
     /** Whether the target must be written to. */
     private boolean differs(Value value, Outcome outcome) {
         byte[] payload = value.payload();
-        boolean isQuiet = quiet.note(value.key(), payload);
+        boolean changesSilently = silentKeys.note(value.key(), payload);
         if (payload == null) {
             if (digests.remove(value.key())) {
                 outcome.changed().add(value.key());
             }
             return true;
         }
-        Digests.Change change = digests.put(value.key(), payload, value.expireAt(), value.slack());
+        Digests.Change change = digests.put(value.key(), payload, value.expireAt(), value.toleranceMillis());
         boolean certain = switch (change) {
             case NEW, LENGTH -> true;
             case BYTES -> QuietKeys.isString(payload);
-            case EXPIRY -> value.slack() == 0;
+            case EXPIRY -> value.toleranceMillis() == 0;
             case NONE, UNKNOWN -> false;
         };
-        if (certain && !isQuiet) {
+        if (certain && !changesSilently) {
             outcome.changed().add(value.key());
         }
         return change != Digests.Change.NONE;
@@ -162,11 +162,11 @@ final class KeyCopier {
         if (!context.selection().takesAtSource(value.key())) {
             return false;
         }
-        DatabaseKey there = context.selection().atTarget(value.key());
-        if (there.database() >= context.databases() && value.payload() != null) {
-            throw new OperatorNeededException("The source has the " + there + ", and the target has only "
+        DatabaseKey targetKey = context.selection().atTarget(value.key());
+        if (targetKey.database() >= context.databases() && value.payload() != null) {
+            throw new OperatorNeededException("The source has the " + targetKey + ", and the target has only "
                     + context.databases() + " databases. Choose some with --databases, or another target");
         }
-        return there.database() < context.databases();
+        return targetKey.database() < context.databases();
     }
 }

@@ -33,12 +33,12 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
 
     private static final long MOST_MARK_BYTES = 256L << 20;
 
-    /** A caller with a shorter bound polls. */
-    private static final Duration POLLING = Duration.ofSeconds(1);
+    /** A caller of {@link #inStep} with a shorter bound is taken to be polling. */
+    private static final Duration POLLING_BOUND = Duration.ofSeconds(1);
 
-    /** @param until when its caller gives up */
-    private record Question(CompletableFuture<Void> answer, long until) {
-        boolean isGivenUp(long now) {
+    /** A caller of {@link #inStep}, who gives up at {@code until}. */
+    private record Waiter(CompletableFuture<Void> answer, long until) {
+        boolean hasGivenUp(long now) {
             return now - until >= 0;
         }
     }
@@ -47,7 +47,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
      * What all sessions share.
      *
      * @param throttle limits the reads, and so the writes
-     * @param heapBytes of which the marks, the digests and single values get their shares
+     * @param heapBytes the size of the heap; the marks, the digests and single values may each take a share
      */
     record Setup(
             ServerAccess source, CopyContext context, Throttle throttle, long heapBytes, KeywiseProgress progress) {}
@@ -58,13 +58,13 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     private final StuckKeys stuck = new StuckKeys();
     private final FormerWriters formerWriters = new FormerWriters();
     private final Set<CompletableFuture<Void>> requests = ConcurrentHashMap.newKeySet();
-    private volatile @Nullable RuntimeException end;
-    private boolean feedsKeptSilent;
+    private volatile @Nullable RuntimeException endedWith;
+    private boolean feedsMissedChange;
     private ChangeDetection.@Nullable Kind announced;
     private long liveSessions;
 
-    /** The questions whose answers no caller has seen yet. Guarded by this. */
-    private final List<Question> questions = new ArrayList<>();
+    /** The callers that have not seen their answer yet. Guarded by this. */
+    private final List<Waiter> waiters = new ArrayList<>();
 
     /** @param announce receives how the copy learns of changes: at first, and whenever that changes */
     public KeywiseCopier(
@@ -82,14 +82,14 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     }
 
     /**
-     * Completes, on the copy's thread, when the target holds all that was written to the source before this call. It outlasts
-     * setbacks, has no time limit, and fails if the copy ends. Thread-safe.
+     * Completes, on the copy's thread, when the target holds all that was written to the source before this call. It survives retries, has
+     * no time limit, and fails if the copy ends. Thread-safe.
      */
     public CompletableFuture<Void> settled() {
         CompletableFuture<Void> request = new CompletableFuture<>();
         requests.add(request);
         marks.wake();
-        RuntimeException why = end;
+        RuntimeException why = endedWith;
         if (why != null) {
             request.completeExceptionally(why);
         }
@@ -97,27 +97,28 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     }
 
     /**
-     * A test of {@link #settled}, for a caller who gives up after this bound. The next caller takes over the question then, since a
-     * round may outlast each of them. An answer that came in between may be old, so only a caller who polls gets it.
+     * Tests {@link #settled} for a caller who gives up after this bound. A round may take longer than any bound, so the next caller takes
+     * over a request that was given up. If that request was completed between the two calls, the answer may be stale, and only a caller
+     * who polls gets it.
      */
     @Override
     public synchronized BooleanSupplier inStep(Duration bound) {
         long now = setup.context().now();
-        if (bound.compareTo(POLLING) >= 0) {
-            questions.removeIf(each -> each.isGivenUp(now) && each.answer().isDone());
+        if (bound.compareTo(POLLING_BOUND) >= 0) {
+            waiters.removeIf(each -> each.hasGivenUp(now) && each.answer().isDone());
         }
-        Optional<Question> left =
-                questions.stream().filter(each -> each.isGivenUp(now)).findFirst();
-        left.ifPresent(questions::remove);
-        Question own = new Question(left.map(Question::answer).orElseGet(this::settled), now + bound.toNanos());
-        questions.add(own);
+        Optional<Waiter> abandoned =
+                waiters.stream().filter(each -> each.hasGivenUp(now)).findFirst();
+        abandoned.ifPresent(waiters::remove);
+        Waiter own = new Waiter(abandoned.map(Waiter::answer).orElseGet(this::settled), now + bound.toNanos());
+        waiters.add(own);
         return () -> isAnswered(own);
     }
 
-    private synchronized boolean isAnswered(Question question) {
-        boolean answered = question.answer().isDone() && !question.answer().isCompletedExceptionally();
+    private synchronized boolean isAnswered(Waiter waiter) {
+        boolean answered = waiter.answer().isDone() && !waiter.answer().isCompletedExceptionally();
         if (answered) {
-            questions.remove(question);
+            waiters.remove(waiter);
         }
         return answered;
     }
@@ -140,20 +141,20 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
                 TargetNodes target = setup.context().connect()) {
             formerWriters.replaceBy(target);
             source.connect();
-            ChangeDetection news = ChangeDetection.offeredBy(setup.source(), source.addresses());
-            if (news.kind() != announced) {
-                announced = news.kind();
-                announce.accept(news);
+            ChangeDetection detection = ChangeDetection.offeredBy(setup.source(), source.addresses());
+            if (detection.kind() != announced) {
+                announced = detection.kind();
+                announce.accept(detection);
             }
-            marks.everything();
-            KeywiseSession session = new KeywiseSession(setup, source, target, news, marks, stuck, requests);
+            marks.dropAll();
+            KeywiseSession session = new KeywiseSession(setup, source, target, detection, marks, stuck, requests);
             try (session) {
-                if (feedsKeptSilent) {
+                if (feedsMissedChange) {
                     session.distrustFeeds();
                 }
                 session.run();
             } finally {
-                feedsKeptSilent |= session.hasCaughtFeedsSilent();
+                feedsMissedChange |= session.hasFoundUnreportedChange();
                 liveSessions += session.hasBeenLive() ? 1 : 0;
             }
         }
@@ -174,7 +175,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
         RuntimeException failure = isStopped() ? null : why; // the interrupt of a stop may cause any exception
         super.ended(failure);
         RuntimeException reason = failure != null ? failure : new OperatorNeededException("The copy was stopped");
-        end = reason;
+        endedWith = reason;
         requests.forEach(request -> request.completeExceptionally(reason));
     }
 
@@ -185,7 +186,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
 
     @Override
     public int numberOf(String shard) {
-        return KeywiseRecords.LANE;
+        return KeywiseRecords.SHARD_NUMBER;
     }
 
     @Override

@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 
-/** Spreads the progress of a copy key by key over the source's shards. The copy's thread writes it, and any thread may read it. */
+/** The progress of a copy key by key, for each shard of the source. The copy's thread writes it, and any thread may read it. */
 final class KeywiseProgress {
 
     private final ServerAccess source;
@@ -29,7 +29,7 @@ final class KeywiseProgress {
         return byShard.computeIfAbsent(shard, name -> new ShardProgress(name, clock, events));
     }
 
-    /** That of each shard which has slots now. */
+    /** The progress of each shard that has slots now. */
     List<ShardProgress> all() {
         return source.shardsWithSlots().stream().map(shard -> of(shard.name())).toList();
     }

@@ -12,7 +12,7 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.List;
 import java.util.Objects;
 
-/** Writes what the target remembers of a copy key by key, in the form that all releases read. Confined to one thread. */
+/** Writes the records that the target keeps of a copy key by key, in the form that all releases read. Confined to one thread. */
 final class KeywiseRecords {
 
     /* Each source shard gets a record that says DIVERGED. So a later copy by PSYNC begins with a full copy, also in an older
@@ -22,7 +22,7 @@ final class KeywiseRecords {
      * for the record of a shard. Nothing is resumed from it: each session begins with a round. */
 
     /** The number of the record that has the phase and the canaries. */
-    static final int LANE = LossGuard.ALL_SHARDS;
+    static final int SHARD_NUMBER = LossGuard.ALL_SHARDS;
 
     private static final String NO_HISTORY = "0".repeat(39) + "k";
 
@@ -35,22 +35,23 @@ final class KeywiseRecords {
         this.target = target;
         this.store = store;
         this.context = context;
-        this.own = record(LANE, ShardRecord.Phase.COPY, NO_HISTORY);
+        this.own = record(SHARD_NUMBER, ShardRecord.Phase.COPY, NO_HISTORY);
     }
 
-    private ShardRecord record(int lane, ShardRecord.Phase phase, String history) {
-        return new ShardRecord(lane, context.newCopyId(), phase, history, 0, 0, 0, 0, ShardRecord.KEYWISE, List.of());
+    private ShardRecord record(int shardNumber, ShardRecord.Phase phase, String history) {
+        return new ShardRecord(
+                shardNumber, context.newCopyId(), phase, history, 0, 0, 0, 0, ShardRecord.KEYWISE, List.of());
     }
 
-    /** Must precede the session's first write, on the replicas too. */
+    /** Must precede the session's first write. It waits until the target's replicas have the records too. */
     void begin(SourcePrimaries source) throws RetryLaterException, InterruptedException {
-        List<Reply> told = source.askAll(CommandWords.of("INFO", "replication"));
-        for (int i = 0; i < told.size(); i++) {
-            String history = told.get(i).info().field("master_replid");
+        List<Reply> infos = source.askAll(CommandWords.of("INFO", "replication"));
+        for (int i = 0; i < infos.size(); i++) {
+            String history = infos.get(i).info().field("master_replid");
             store.write(record(i + 1, ShardRecord.Phase.DIVERGED, Objects.requireNonNullElse(history, NO_HISTORY)));
         }
         for (ShardRecord former : store.storedRecord().shards()) {
-            if (former.shardNumber() > told.size()) {
+            if (former.shardNumber() > infos.size()) {
                 store.forget(former.shardNumber());
             }
         }

@@ -25,14 +25,14 @@ import org.jspecify.annotations.Nullable;
 /** One session of a copy key by key: from connecting to both sides to the next failure. Confined to one thread. */
 final class KeywiseSession implements AutoCloseable {
 
-    /* Each turn works off some marks and takes one step of the round, if there is one, so neither starves the other. The session
-     * opens the feeds and reads the counters before the first round. So if that round's scan misses a key, a client wrote the key
-     * later, and a feed or a counter reports it. */
+    /* Each turn copies some marked keys and takes one step of the round, if there is one, so neither starves the other. The session
+     * opens the feeds and reads the command counts before the first round. So if that round's scan misses a key, a client wrote the
+     * key later, and a feed or a count reveals it. */
 
     private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
     private static final long IDLE_MILLIS = 20;
 
-    /** A few marks wait so long for more, which spares the source round trips and repeated reads. */
+    /** After a small batch the session waits so long for more marks, which spares the source round trips and repeated reads. */
     private static final long GATHER_MILLIS = 5;
 
     /** A round that only checks the feeds reads so many keys in a step, and takes ten steps a second. */
@@ -52,30 +52,30 @@ final class KeywiseSession implements AutoCloseable {
     private final ValueReader reader;
     private final ValueWriter writer;
     private final KeyCopier copier;
-    private final SourceKeyChecks guard;
+    private final SourceKeyChecks keyChecks;
     private final KeywiseRecords records;
     private final Coverage coverage;
-    private final Settlements settlements;
+    private final Settlements inStepRequests;
 
     /** The source's databases of which the target may have keys. */
     private final Set<Integer> databases = new TreeSet<>();
 
     private @Nullable Round round;
-    private boolean roundIsOwed;
+    private boolean roundWasRequested;
     private boolean roundAudits;
     private long roundBeganAt;
     private long lastRoundBeganAt;
     private long steppedAt;
-    private long lookedAt;
-    private boolean caughtSilent;
-    private boolean wasLive;
+    private long polledAt;
+    private boolean foundUnreportedChange;
+    private boolean wasLiveBefore;
     private boolean live;
 
     KeywiseSession(
             KeywiseCopier.Setup setup,
             SourcePrimaries source,
             TargetNodes target,
-            ChangeDetection news,
+            ChangeDetection detection,
             Marks marks,
             StuckKeys stuck,
             Set<CompletableFuture<Void>> requests) {
@@ -85,27 +85,27 @@ final class KeywiseSession implements AutoCloseable {
         this.target = target;
         this.marks = marks;
         this.store = new TargetStore(target);
-        this.evictions = new Evictions(target, new CopyNotes(store, KeywiseRecords.LANE));
+        this.evictions = new Evictions(target, new CopyNotes(store, KeywiseRecords.SHARD_NUMBER));
         this.pace = new ReadPace(setup.throttle());
         this.reader = new ValueReader(source);
-        QuietKeys quiet = new QuietKeys(setup.heapBytes() / 32);
+        QuietKeys silentKeys = new QuietKeys(setup.heapBytes() / 32);
         this.writer = new ValueWriter(target, context);
-        this.copier = new KeyCopier(reader, writer, setup, marks, quiet, pace, stuck);
-        this.guard = new SourceKeyChecks(source, reader, target, store, setup);
+        this.copier = new KeyCopier(reader, writer, setup, marks, silentKeys, pace, stuck);
+        this.keyChecks = new SourceKeyChecks(source, reader, target, store, setup);
         this.records = new KeywiseRecords(target, store, context);
-        this.coverage = new Coverage(source, news, setup, marks, quiet, plan, databases);
-        this.settlements = new Settlements(requests, plan, marks);
+        this.coverage = new Coverage(source, detection, setup, marks, silentKeys, plan, databases);
+        this.inStepRequests = new Settlements(requests, plan, marks);
     }
 
     /** Ends only by an exception. */
     void run() throws RetryLaterException, InterruptedException {
         evictions.awaitEnd();
-        wasLive = guard.check();
+        wasLiveBefore = keyChecks.check();
         evictions.begin();
         records.begin(source);
         writer.removeLeftovers(slot -> true);
-        coverage.mend();
-        look();
+        coverage.repairFeeds();
+        pollSource();
         lastRoundBeganAt = context.now();
         report();
         while (!Thread.interrupted()) {
@@ -119,13 +119,13 @@ final class KeywiseSession implements AutoCloseable {
         return live;
     }
 
-    /** Makes rounds take over from feeds that have failed an earlier session. */
+    /** Relies on rounds alone, because the feeds missed a change in an earlier session. */
     void distrustFeeds() {
-        coverage.distrust();
+        coverage.distrustFeeds();
     }
 
-    boolean hasCaughtFeedsSilent() {
-        return caughtSilent;
+    boolean hasFoundUnreportedChange() {
+        return foundUnreportedChange;
     }
 
     private void turn() throws RetryLaterException, InterruptedException {
@@ -135,48 +135,48 @@ final class KeywiseSession implements AutoCloseable {
         source.check();
         evictions.poll(began);
         store.pollCanaries(began);
-        if (began - lookedAt >= SECOND) {
-            lookedAt = began;
-            look();
-            coverage.beat();
+        if (began - polledAt >= SECOND) {
+            polledAt = began;
+            pollSource();
+            coverage.pingFeeds();
         }
-        coverage.mend();
-        beginSettlements();
-        int marked = workOffMarks();
-        boolean stepped = step();
+        coverage.repairFeeds();
+        beginRequests();
+        int marked = copyMarkedKeys();
+        boolean stepped = advanceRound();
         report();
-        settlements.complete();
+        inStepRequests.complete();
         boolean full = marked >= pace.batch();
         pace.endTurn(full || stepped);
         if (marked == 0 && !stepped) {
-            marks.await(settlements.isEmpty() ? IDLE_MILLIS : 1);
-        } else if (!full && !stepped && settlements.isEmpty()) {
+            marks.await(inStepRequests.isEmpty() ? IDLE_MILLIS : 1);
+        } else if (!full && !stepped && inStepRequests.isEmpty()) {
             Thread.sleep(GATHER_MILLIS);
         }
     }
 
-    private void look() throws RetryLaterException, InterruptedException {
-        source.lookAtSlots();
-        if (coverage.count()) {
+    private void pollSource() throws RetryLaterException, InterruptedException {
+        source.readSlots();
+        if (coverage.readCounters()) {
             FunctionCopy.run(source, target, context.leftOut());
         }
     }
 
-    private void beginSettlements() throws RetryLaterException, InterruptedException {
-        List<CompletableFuture<Void>> fresh = settlements.fresh();
+    private void beginRequests() throws RetryLaterException, InterruptedException {
+        List<CompletableFuture<Void>> fresh = inStepRequests.fresh();
         if (!fresh.isEmpty()) {
             coverage.fence();
-            look();
-            if (!coverage.isProof()) {
-                plan.owe();
+            pollSource();
+            if (!coverage.provablySeesAllChanges()) {
+                plan.request();
             }
-            settlements.begin(fresh);
+            inStepRequests.begin(fresh);
         }
     }
 
     /** Returns how many marks it took. */
-    private int workOffMarks() throws RetryLaterException, InterruptedException {
-        List<Marks.Mark> taken = marks.take(pace.batch(), settlements.urgent());
+    private int copyMarkedKeys() throws RetryLaterException, InterruptedException {
+        List<Marks.Mark> taken = marks.take(pace.batch(), inStepRequests.urgent());
         if (taken.isEmpty()) {
             return 0;
         }
@@ -185,8 +185,8 @@ final class KeywiseSession implements AutoCloseable {
         }
         Map<DatabaseKey, Marks.Mark> keys = new LinkedHashMap<>();
         for (Marks.Mark mark : taken) {
-            int told = mark.key().database();
-            for (int database : told == Marks.ANY_DATABASE ? databases : Set.of(told)) {
+            int reported = mark.key().database();
+            for (int database : reported == Marks.ANY_DATABASE ? databases : Set.of(reported)) {
                 keys.merge(
                         new DatabaseKey(database, mark.key().name()),
                         mark,
@@ -202,19 +202,21 @@ final class KeywiseSession implements AutoCloseable {
     }
 
     /** Takes a step of the round that is due. Returns whether the next one should follow at once. */
-    private boolean step() throws RetryLaterException, InterruptedException {
+    private boolean advanceRound() throws RetryLaterException, InterruptedException {
         long now = context.now();
-        if (round != null && !roundIsOwed && plan.isOwing()) {
-            round = null; // what is owed needs a round from its beginning
+        if (round != null && !roundWasRequested && plan.hasOpenRequest()) {
+            round = null; // only a round that begins after a request fulfils it
         }
         if (round == null
                 && plan.isDue(
                         now,
-                        coverage.isBelieved() ? context.options().checkEvery.toNanos() : SECOND)) {
+                        coverage.areFeedsTrusted()
+                                ? context.options().checkEvery.toNanos()
+                                : SECOND)) {
             beginRound();
         }
         Round current = round;
-        boolean slow = !roundIsOwed && coverage.isComplete();
+        boolean slow = !roundWasRequested && coverage.seesAllChanges();
         if (current == null || (slow && now - steppedAt < AUDIT_STEP)) {
             return false;
         }
@@ -225,66 +227,67 @@ final class KeywiseSession implements AutoCloseable {
         outcome.unread().forEach(key -> marks.postpone(key, null));
         audit(outcome.changed());
         if (current.isDone()) {
-            // A key that was renamed or flushed under the round has escaped it, which the waiting callers must learn.
+            // The round misses a key that is renamed or flushed meanwhile. Waiting callers must wait for that change
+            // too.
             coverage.fence();
-            look();
-            endRound(current.wasWhole(coverage.isBelieved()));
+            pollSource();
+            endRound(current.metAllKeys(coverage.areFeedsTrusted()));
         }
         return !slow;
     }
 
     private void beginRound() throws RetryLaterException, InterruptedException {
-        roundIsOwed = plan.isOwing();
-        roundAudits = coverage.isAnswerable();
+        roundWasRequested = plan.hasOpenRequest();
+        roundAudits = coverage.canAuditFeeds();
         roundBeganAt = context.now();
         plan.begin();
         FunctionCopy.run(source, target, context.leftOut());
         round = new Round(source, reader, target, context.selection(), pace, databases);
     }
 
-    /** Holds the feeds to account for the changes that a round has just found. Their marks cannot have been taken since. */
+    /** Checks that the feeds have reported the changes that a round has just found. No mark has been taken since it found them. */
     private void audit(List<DatabaseKey> changed) throws RetryLaterException, InterruptedException {
         if (!roundAudits || changed.stream().allMatch(marks::has)) {
             return;
         }
         coverage.fence();
-        look();
-        Optional<DatabaseKey> untold =
+        pollSource();
+        Optional<DatabaseKey> unreported =
                 changed.stream().filter(key -> !marks.has(key)).findFirst();
-        coverage.mend(); // the marks may just have been dropped
-        roundAudits = coverage.isAnswerable();
-        if (roundAudits && untold.isPresent()) {
+        coverage.repairFeeds(); // the marks may just have been dropped
+        roundAudits = coverage.canAuditFeeds();
+        if (roundAudits && unreported.isPresent()) {
             roundAudits = false;
-            if (coverage.isBelieved()) {
-                caughtSilent = true;
-                setup.progress().unreportedChange(untold.get());
-                plan.gap();
+            if (coverage.areFeedsTrusted()) {
+                foundUnreportedChange = true;
+                setup.progress().unreportedChange(unreported.get());
+                plan.noteGap();
             }
-            coverage.distrust();
+            coverage.distrustFeeds();
         }
     }
 
-    private void endRound(boolean whole) throws RetryLaterException, InterruptedException {
+    private void endRound(boolean metAllKeys) throws RetryLaterException, InterruptedException {
         round = null;
         lastRoundBeganAt = roundBeganAt;
-        plan.end(whole, context.now());
-        if (whole && roundAudits && coverage.isAnswerable()) {
-            coverage.vindicate();
+        plan.end(metAllKeys, context.now());
+        if (metAllKeys && roundAudits && coverage.canAuditFeeds()) {
+            coverage.trustFeeds();
         }
         if (!live) {
             records.live();
-            guard.armLossGuard();
+            keyChecks.armLossGuard();
             live = true;
         }
     }
 
     private void report() {
-        ShardRecord.Phase behind = wasLive || live ? ShardRecord.Phase.CATCH_UP : ShardRecord.Phase.COPY;
+        ShardRecord.Phase behind = wasLiveBefore || live ? ShardRecord.Phase.CATCH_UP : ShardRecord.Phase.COPY;
         setup.progress().phase(plan.isCaughtUp() ? ShardRecord.Phase.LIVE : behind);
         Marks.Backlog backlog = marks.backlog();
-        long lag = coverage.isBelieved() ? backlog.nanos() : context.now() - lastRoundBeganAt;
+        long lag = coverage.areFeedsTrusted() ? backlog.nanos() : context.now() - lastRoundBeganAt;
         for (ShardProgress shard : setup.progress().all()) {
-            shard.marks(backlog.told() - backlog.waiting(), backlog.told(), TimeUnit.NANOSECONDS.toMillis(lag));
+            shard.marks(backlog.total() - backlog.waiting(), backlog.total(), TimeUnit.NANOSECONDS.toMillis(lag));
         }
     }
 

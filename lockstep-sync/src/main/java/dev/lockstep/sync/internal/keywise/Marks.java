@@ -18,20 +18,20 @@ import org.jspecify.annotations.Nullable;
 /** The keys that must be read again: each once, oldest first, within a bound of memory. Thread-safe. */
 final class Marks {
 
-    /* A mark is taken away before its key is read, so a change after the read sets a new one. The feeds must never wait, since
-     * their unread news is the source's memory. So if the marks outgrow their bound, all are dropped, and that is a gap. */
+    /* A mark is removed before its key is read, so a change after the read sets a new one. The feeds must never wait, because their
+     * unread reports fill the source's memory. So if the marks outgrow their bound, all are dropped, and that is a gap. */
 
-    /** The database of a mark if the feed does not tell it. */
+    /** The database of a mark if the feed does not name it. */
     static final int ANY_DATABASE = -1;
 
     /** What a mark takes of the heap beside its name. */
     private static final int OVERHEAD = 200;
 
-    private static final long AGAIN_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+    private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
     private static final int LARGE_BYTES = 64 << 10;
 
     /** So one key costs the source at most 10 MB a second, however often it changes. */
-    private static final long REST_NANOS_PER_BYTE = 100;
+    private static final long DELAY_NANOS_PER_BYTE = 100;
 
     /**
      * @param number counts the marks in the order in which they were set
@@ -40,23 +40,23 @@ final class Marks {
     record Mark(DatabaseKey key, long number, long since) {}
 
     /**
-     * @param told the length of the names of all marks so far
+     * @param total the length of the names of all marks so far
      * @param waiting the length of the names that wait
      * @param nanos for how long the oldest has waited
      */
-    record Backlog(long told, long waiting, long nanos) {}
+    record Backlog(long total, long waiting, long nanos) {}
 
     private final long mostBytes;
     private final LongSupplier clock;
     private final Map<DatabaseKey, Mark> waiting = new LinkedHashMap<>();
 
-    /** Keys that no node would give, because their slots are moving. */
+    /** Keys that no node served, because their slots are moving. */
     private final Map<DatabaseKey, Mark> postponed = new LinkedHashMap<>();
 
-    private final Map<ByteBuffer, Long> restingUntil = new HashMap<>();
+    private final Map<ByteBuffer, Long> delayedUntil = new HashMap<>();
     private long postponedAt;
     private long latest;
-    private long toldBytes;
+    private long totalBytes;
     private long waitingBytes;
     private boolean gap;
     private boolean woken;
@@ -69,7 +69,7 @@ final class Marks {
 
     synchronized void add(DatabaseKey key) {
         if (!waiting.containsKey(key)) {
-            toldBytes += weight(key);
+            totalBytes += weight(key);
             put(waiting, new Mark(key, ++latest, clock.getAsLong()));
             wake();
         }
@@ -78,14 +78,16 @@ final class Marks {
     /**
      * Keeps a key that could not be read for another attempt soon.
      *
-     * @param like the mark whose place in the order it keeps; null for a new place
+     * @param original the mark whose place in the order it keeps; null for a new place
      */
-    synchronized void postpone(DatabaseKey key, @Nullable Mark like) {
+    synchronized void postpone(DatabaseKey key, @Nullable Mark original) {
         postponedAt = clock.getAsLong();
-        Mark mark = like == null ? new Mark(key, ++latest, postponedAt) : new Mark(key, like.number(), like.since());
+        Mark mark = original == null
+                ? new Mark(key, ++latest, postponedAt)
+                : new Mark(key, original.number(), original.since());
         Mark before = postponed.get(key);
         if (before == null) {
-            toldBytes += like == null ? weight(key) : 0;
+            totalBytes += original == null ? weight(key) : 0;
             put(postponed, mark);
         } else if (mark.number() < before.number()) {
             postponed.put(key, mark);
@@ -96,17 +98,17 @@ final class Marks {
         into.put(mark.key(), mark);
         waitingBytes += weight(mark.key());
         if (waitingBytes + (long) OVERHEAD * (waiting.size() + postponed.size()) > mostBytes) {
-            everything();
+            dropAll();
         }
     }
 
-    /** The empty name is a key too. */
+    /** At least 1, since the empty name is a key too. */
     private static int weight(DatabaseKey key) {
         return key.name().remaining() + 1;
     }
 
-    /** Any key may have changed. The round that follows reads those that were marked too. */
-    synchronized void everything() {
+    /** Drops all marks, and notes a gap. The round that follows reads the keys that were marked too. */
+    synchronized void dropAll() {
         waiting.clear();
         postponed.clear();
         waitingBytes = 0;
@@ -114,7 +116,7 @@ final class Marks {
         wake();
     }
 
-    /** Whether marks were dropped since the last call. The caller owes a round then. */
+    /** Whether marks were dropped since the last call. The caller must request a round then. */
     synchronized boolean takeGap() {
         boolean was = gap;
         gap = false;
@@ -122,15 +124,15 @@ final class Marks {
     }
 
     /**
-     * Takes away the oldest marks that are due.
+     * Removes and returns the oldest marks that are due.
      *
-     * @param urgent the marks up to this number do not rest
+     * @param urgent the marks up to this number are due even if {@link #delayNextRead} was called
      */
     synchronized List<Mark> take(int most, long urgent) {
         long now = clock.getAsLong();
-        restingUntil.values().removeIf(until -> until - now <= 0);
+        delayedUntil.values().removeIf(until -> until - now <= 0);
         List<Mark> taken = new ArrayList<>();
-        if (now - postponedAt >= AGAIN_NANOS) {
+        if (now - postponedAt >= RETRY_NANOS) {
             take(postponed, (most + 1) / 2, urgent, taken);
         }
         take(waiting, most, urgent, taken);
@@ -140,7 +142,7 @@ final class Marks {
     private void take(Map<DatabaseKey, Mark> from, int most, long urgent, List<Mark> taken) {
         for (Iterator<Mark> each = from.values().iterator(); each.hasNext() && taken.size() < most; ) {
             Mark mark = each.next();
-            if (mark.number() <= urgent || !restingUntil.containsKey(mark.key().name())) {
+            if (mark.number() <= urgent || !delayedUntil.containsKey(mark.key().name())) {
                 each.remove();
                 waitingBytes -= weight(mark.key());
                 taken.add(mark);
@@ -148,13 +150,13 @@ final class Marks {
         }
     }
 
-    /** A value of this size was read. If it is large, its next mark waits in proportion. */
-    void rest(DatabaseKey key, int bytes) {
+    /** Notes that a value of this size was read. If it is large, its next mark waits in proportion. */
+    void delayNextRead(DatabaseKey key, int bytes) {
         if (bytes >= LARGE_BYTES) {
             synchronized (this) {
                 long now = clock.getAsLong();
-                restingUntil.values().removeIf(until -> until - now <= 0);
-                restingUntil.put(key.name(), now + bytes * REST_NANOS_PER_BYTE);
+                delayedUntil.values().removeIf(until -> until - now <= 0);
+                delayedUntil.put(key.name(), now + bytes * DELAY_NANOS_PER_BYTE);
             }
         }
     }
@@ -182,7 +184,7 @@ final class Marks {
 
     synchronized Backlog backlog() {
         return new Backlog(
-                toldBytes,
+                totalBytes,
                 waitingBytes,
                 oldest().map(mark -> clock.getAsLong() - mark.since()).orElse(0L));
     }

@@ -16,15 +16,15 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The two feeds of one primary. One covers while the other is replaced. Confined to one thread. */
+/** The two feeds of one primary. While one is replaced, the other reports the changes. Confined to one thread. */
 final class NodeFeeds implements AutoCloseable {
 
-    /* Each feed in the list has told, or will tell, every change since the last gap that no other feed has told. A new feed gets
-     * there once an older one has passed a fence behind its start. Without such a one there is a gap. */
+    /* Each feed in the list reports every change since the last gap that no other feed has reported. A new feed qualifies once an
+     * older one has passed a fence that began after the new one started. Without an older feed there is a gap. */
 
     private static final Logger LOG = LoggerFactory.getLogger(NodeFeeds.class);
     private static final int FEEDS = 2;
-    private static final int MOST_SILENT_BEATS = 3;
+    private static final int MOST_SECONDS_WITHOUT_ANSWER = 3;
     private static final long FENCE_SECONDS = 3;
 
     /** Begins a feed at the primary. */
@@ -36,7 +36,7 @@ final class NodeFeeds implements AutoCloseable {
         final ChangeFeed connection;
         final AtomicBoolean broken;
         CompletableFuture<Void> fence = CompletableFuture.completedFuture(null);
-        int silentBeats;
+        int secondsWithoutAnswer;
 
         Feed(ChangeFeed connection, AtomicBoolean broken) {
             this.connection = connection;
@@ -49,7 +49,7 @@ final class NodeFeeds implements AutoCloseable {
     private final Flushes flushes;
     private final Selection selection;
     private final List<Feed> feeds = new ArrayList<>();
-    private volatile boolean heard;
+    private volatile boolean reportedKeys;
 
     NodeFeeds(Opener opener, Marks marks, Flushes flushes, Selection selection) {
         this.opener = opener;
@@ -59,7 +59,7 @@ final class NodeFeeds implements AutoCloseable {
     }
 
     /** Opens the feeds that are missing. Returns whether there was a gap, which has ended now. */
-    boolean mend() throws RetryLaterException, InterruptedException {
+    boolean repair() throws RetryLaterException, InterruptedException {
         boolean gap = false;
         dropBroken();
         if (feeds.isEmpty()) {
@@ -70,7 +70,7 @@ final class NodeFeeds implements AutoCloseable {
             Feed older = feeds.get(0);
             feeds.add(open());
             older.fence = older.connection.fence();
-            gap |= !passes(older);
+            gap |= !passesFence(older);
         }
         return gap;
     }
@@ -95,14 +95,14 @@ final class NodeFeeds implements AutoCloseable {
         }
     }
 
-    /** Gives up a feed that stays silent. Call it each second in which the primary has answered on another connection. */
-    void beat() {
+    /** Pings the feeds, and gives up one that stays silent. Call it each second in which the primary answers another connection. */
+    void ping() {
         for (Feed feed : feeds) {
             if (feed.fence.isCompletedExceptionally()
-                    || (!feed.fence.isDone() && ++feed.silentBeats >= MOST_SILENT_BEATS)) {
+                    || (!feed.fence.isDone() && ++feed.secondsWithoutAnswer >= MOST_SECONDS_WITHOUT_ANSWER)) {
                 feed.broken.set(true);
             } else if (feed.fence.isDone()) {
-                feed.silentBeats = 0;
+                feed.secondsWithoutAnswer = 0;
                 feed.fence = feed.connection.fence();
             }
         }
@@ -112,16 +112,16 @@ final class NodeFeeds implements AutoCloseable {
         feeds.forEach(feed -> feed.fence = feed.connection.fence());
     }
 
-    /** Waits until a feed has marked every change made before {@link #beginFence}. If all feeds fail, {@link #mend} reports a gap. */
+    /** Waits until a feed has marked every change made before {@link #beginFence}. If all feeds fail, {@link #repair} reports a gap. */
     void awaitFence() throws InterruptedException {
         for (Feed feed : feeds) {
-            if (passes(feed)) {
+            if (passesFence(feed)) {
                 return;
             }
         }
     }
 
-    private static boolean passes(Feed feed) throws InterruptedException {
+    private static boolean passesFence(Feed feed) throws InterruptedException {
         try {
             feed.fence.get(FENCE_SECONDS, TimeUnit.SECONDS);
             return true;
@@ -131,9 +131,9 @@ final class NodeFeeds implements AutoCloseable {
         }
     }
 
-    /** Whether the primary has told of any key. */
-    boolean hasTold() {
-        return heard;
+    /** Whether the primary has reported any key. */
+    boolean hasReportedKeys() {
+        return reportedKeys;
     }
 
     @Override
@@ -141,7 +141,7 @@ final class NodeFeeds implements AutoCloseable {
         feeds.forEach(feed -> feed.connection.close());
     }
 
-    /** Turns news into marks. Nothing is done because of the kind of news: only a read says what became of a key. */
+    /** Marks each reported key. It ignores the kind of change, since only a read shows what became of the key. */
     private final class Marking implements ChangeFeed.Listener {
         private final AtomicBoolean broken;
 
@@ -156,7 +156,7 @@ final class NodeFeeds implements AutoCloseable {
 
         @Override
         public void key(int database, byte[] key) {
-            heard = true;
+            reportedKeys = true;
             flushes.written(key);
             if ((database == Marks.ANY_DATABASE || selection.hasDatabase(database))
                     && selection.keys().matchesRealName(key)) {

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.keywise;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.keywise.CommandCounts.Untold;
+import dev.lockstep.sync.internal.keywise.CommandCounts.Unreported;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -12,8 +12,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys that can change while the feed is silent: streams and HyperLogLogs. Knowing them spares a scan whenever the source's
- * counters show such a change. Confined to one thread.
+ * The keys that can change without a report of a feed: streams and HyperLogLogs. When the source's command counts show such a change, the
+ * copy reads these keys, and needs no round. Confined to one thread.
  */
 final class QuietKeys {
 
@@ -30,19 +30,19 @@ final class QuietKeys {
     private static final int HEAD = 20;
 
     private final long mostBytes;
-    private final Map<DatabaseKey, Untold> keys = new HashMap<>();
-    private final Set<Untold> incomplete = new HashSet<>();
+    private final Map<DatabaseKey, Unreported> keys = new HashMap<>();
+    private final Set<Unreported> incomplete = new HashSet<>();
     private long bytes;
 
     QuietKeys(long mostBytes) {
         this.mostBytes = mostBytes;
     }
 
-    /** Notes what a key holds now. Returns whether it is one of the quiet ones. */
+    /** Notes what a key holds now. Returns whether that is a stream or a HyperLogLog. */
     boolean note(DatabaseKey key, byte @Nullable [] payload) {
         int weight = OVERHEAD + key.name().remaining();
         bytes -= keys.remove(key) == null ? 0 : weight;
-        Untold kind = payload == null ? null : kindOf(payload);
+        Unreported kind = payload == null ? null : kindOf(payload);
         if (kind != null && bytes + weight > mostBytes) {
             incomplete.add(kind);
         } else if (kind != null) {
@@ -56,23 +56,23 @@ final class QuietKeys {
         return payload[0] == STRING;
     }
 
-    private static @Nullable Untold kindOf(byte[] payload) {
+    private static @Nullable Unreported kindOf(byte[] payload) {
         if (isString(payload)) {
             for (int at = 1; at < HEAD && at + HYLL.length <= payload.length; at++) {
                 if (Arrays.equals(payload, at, at + HYLL.length, HYLL, 0, HYLL.length)) {
-                    return Untold.HYPERLOGLOGS;
+                    return Unreported.HYPERLOGLOGS;
                 }
             }
             return null;
         }
         int type = payload[0] & 0xff;
-        return EARLY_STREAMS.contains(type) || type >= FIRST_LATER_TYPE ? Untold.STREAMS : null;
+        return EARLY_STREAMS.contains(type) || type >= FIRST_LATER_TYPE ? Unreported.STREAMS : null;
     }
 
-    /** Marks all keys of a kind. Returns false if some found no room here, so that only a round finds them. */
-    boolean mark(Untold kind, Marks marks) {
-        keys.forEach((key, its) -> {
-            if (its == kind) {
+    /** Marks all keys of a kind. Returns false if there were too many to remember, so that only a round finds them all. */
+    boolean mark(Unreported kind, Marks marks) {
+        keys.forEach((key, kindOfKey) -> {
+            if (kindOfKey == kind) {
                 marks.add(key);
             }
         });

@@ -7,8 +7,8 @@ import java.util.concurrent.TimeUnit;
 /** Holds the reads to the user's rate, and chooses how many keys are read together. Confined to one thread. */
 final class ReadPace {
 
-    /* Large batches hide the round trips to a distant site. Under a low rate they would be bursts with long pauses, in which
-     * nothing is checked. So only the waits for the rate make a batch smaller, and never the time that the servers take. */
+    /* Large batches hide the round trips to a distant site. Under a low rate limit they would cause bursts and long pauses, in which
+     * the session checks nothing. So a batch shrinks after a long wait for the rate limit, but never because the servers are slow. */
 
     private static final int FIRST_BATCH = 8;
     private static final int LARGEST_BATCH = 2_000;

@@ -14,8 +14,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * One walk over both sides. It names every key that may differ: first those that only the target has, which makes room there, then
- * all of the source. Confined to one thread.
+ * One scan of both sides. It yields every key that may differ: first those that only the target has, whose removal makes room there, then
+ * all keys of the source. Confined to one thread.
  */
 final class Round {
 
@@ -25,12 +25,12 @@ final class Round {
     private final Set<Integer> databases;
 
     private final ReadPace pace;
-    private final long movesBefore;
+    private final long ownerChangesBefore;
     private final boolean beganAtRest;
-    private final KeyWalk ofTarget;
-    private final SourceScan ofSource;
-    private final ArrayDeque<DatabaseKey> atTarget = new ArrayDeque<>();
-    private final ArrayDeque<DatabaseKey> atSource = new ArrayDeque<>();
+    private final KeyWalk targetWalk;
+    private final SourceScan sourceScan;
+    private final ArrayDeque<DatabaseKey> targetKeys = new ArrayDeque<>();
+    private final ArrayDeque<DatabaseKey> sourceKeys = new ArrayDeque<>();
     private boolean targetHasMore = true;
 
     Round(
@@ -45,11 +45,11 @@ final class Round {
         this.reader = reader;
         this.databases = databases;
         this.pace = pace;
-        source.lookAtSlots();
-        this.movesBefore = source.moves();
+        source.readSlots();
+        this.ownerChangesBefore = source.ownerChanges();
         this.beganAtRest = source.isAtRest();
-        this.ofTarget = walk(target, SlotSets.all(), selection, atTarget);
-        this.ofSource = new SourceScan(source, source.databases(), selection.atSource());
+        this.targetWalk = walk(target, SlotSets.all(), selection, targetKeys);
+        this.sourceScan = new SourceScan(source, source.databases(), selection.atSource());
     }
 
     /** A walk that adds the target's keys in these slots to a collection, page by page, as the source names them. */
@@ -65,21 +65,21 @@ final class Round {
 
     /** The next keys to copy; at most so many, and possibly none. */
     List<DatabaseKey> next(int most) throws RetryLaterException, InterruptedException {
-        if (atTarget.isEmpty() && targetHasMore) {
-            targetHasMore = ofTarget.page();
+        if (targetKeys.isEmpty() && targetHasMore) {
+            targetHasMore = targetWalk.page();
         }
-        if (!atTarget.isEmpty() || targetHasMore) {
-            List<DatabaseKey> some = take(atTarget, most);
+        if (!targetKeys.isEmpty() || targetHasMore) {
+            List<DatabaseKey> some = take(targetKeys, most);
             pace.keys(some.size());
             some.forEach(key -> databases.add(key.database()));
-            return reader.doubtful(some);
+            return reader.possiblyMissing(some);
         }
-        if (atSource.isEmpty() && !ofSource.isDone()) {
-            atSource.addAll(ofSource.page(most));
+        if (sourceKeys.isEmpty() && !sourceScan.isDone()) {
+            sourceKeys.addAll(sourceScan.page(most));
             // Pages without a chosen key load the source too.
-            pace.keys(atSource.isEmpty() ? 1 : 0);
+            pace.keys(sourceKeys.isEmpty() ? 1 : 0);
         }
-        return take(atSource, most);
+        return take(sourceKeys, most);
     }
 
     private static List<DatabaseKey> take(ArrayDeque<DatabaseKey> from, int most) {
@@ -91,16 +91,17 @@ final class Round {
     }
 
     boolean isDone() {
-        return !targetHasMore && atTarget.isEmpty() && atSource.isEmpty() && ofSource.isDone();
+        return !targetHasMore && targetKeys.isEmpty() && sourceKeys.isEmpty() && sourceScan.isDone();
     }
 
     /**
-     * Whether no key can have escaped, by moving from a node that was still to be scanned to one that had been.
+     * Whether the round cannot have missed a key that moved from a node not yet scanned to one already scanned.
      *
-     * @param told whether feeds tell of each key that migrates; of a slot that moves at once they may not
+     * @param feedsReportMigrations whether feeds report each key that migrates; they may not report a slot that moves atomically
      */
-    boolean wasWhole(boolean told) throws RetryLaterException, InterruptedException {
-        source.lookAtSlots();
-        return source.moves() == movesBefore && (told || (beganAtRest && source.isAtRest()));
+    boolean metAllKeys(boolean feedsReportMigrations) throws RetryLaterException, InterruptedException {
+        source.readSlots();
+        return source.ownerChanges() == ownerChangesBefore
+                && (feedsReportMigrations || (beganAtRest && source.isAtRest()));
     }
 }

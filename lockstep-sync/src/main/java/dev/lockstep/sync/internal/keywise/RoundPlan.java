@@ -1,77 +1,77 @@
 package dev.lockstep.sync.internal.keywise;
 
-/** Decides when a round is due, and knows which ones are owed. Rounds are known by their numbers. Pure; confined to one thread. */
+/** Decides when a round is due, and knows which rounds were requested. Rounds are numbered from 1. Pure; confined to one thread. */
 final class RoundPlan {
 
     private long begun;
     private long ended;
-    private long whole;
-    private long owed = 1;
+    private long completed;
+    private long requested = 1;
+    private long afterGapOrFlush = 1;
     private long afterGap = 1;
-    private long afterLoss = 1;
     private long endedAt;
 
     /** Asks for a round that begins after this call. */
-    void owe() {
-        owed = begun + 1;
+    void request() {
+        requested = begun + 1;
     }
 
-    /** Changes may have gone untold until now. */
-    void gap() {
-        flush();
-        afterLoss = owed;
+    /** The feeds may have missed any change until now. */
+    void noteGap() {
+        noteFlush();
+        afterGap = requested;
     }
 
-    /** Keys may have vanished untold. That is a gap too, but it hides no write. */
-    void flush() {
-        owe();
-        afterGap = owed;
+    /** Keys may have vanished without a report. That needs a round too, but no write was missed. */
+    void noteFlush() {
+        request();
+        afterGapOrFlush = requested;
     }
 
     /** The latest round that was asked for. */
-    long owed() {
-        return owed;
+    long requested() {
+        return requested;
     }
 
-    /** The round that makes up for the latest gap. */
+    /** The first round that begins after the latest gap or flush. */
+    long afterGapOrFlush() {
+        return afterGapOrFlush;
+    }
+
+    /** The first round that begins after the latest gap. */
     long afterGap() {
         return afterGap;
     }
 
-    /** As {@link #afterGap}, without the flushes. */
-    long afterLoss() {
-        return afterLoss;
-    }
-
-    boolean isOwing() {
-        return whole < owed;
+    boolean hasOpenRequest() {
+        return completed < requested;
     }
 
     /** Whether this round, or a later one, has met every key. */
-    boolean hasDone(long round) {
-        return whole >= round;
+    boolean hasCompleted(long round) {
+        return completed >= round;
     }
 
-    /** Whether a round has ended since the latest gap, even if slots moved under it. */
+    /** Whether a round has ended since the latest gap or flush, even if slots moved meanwhile. */
     boolean isCaughtUp() {
-        return ended >= afterGap;
+        return ended >= afterGapOrFlush;
     }
 
     /** @param pause the nanoseconds between two rounds that nobody has asked for */
     boolean isDue(long now, long pause) {
-        return isOwing() || now - endedAt >= pause;
+        return hasOpenRequest() || now - endedAt >= pause;
     }
 
     void begin() {
         begun++;
     }
 
-    /** @param wasWhole false if keys may have escaped it, so that it does not pay what was owed */
-    void end(boolean wasWhole, long now) {
+    /** @param metAllKeys false if the round may have missed keys, so that it fulfils no request */
+    void end(boolean metAllKeys, long now) {
         ended = begun;
         endedAt = now;
-        if (wasWhole) {
-            whole = begun;
+        if (metAllKeys) {
+            completed = begun;
         }
     }
 }

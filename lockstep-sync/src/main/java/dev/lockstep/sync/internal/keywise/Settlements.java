@@ -5,18 +5,22 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
-/** Those who wait until the target holds what the source had when they asked, as far as one session has come. Confined to one thread. */
+/**
+ * The open requests to be in step, and the round or mark for which each still waits. It serves one session, and is confined to one thread.
+ */
 final class Settlements {
 
-    /* A request begins with a fence and a look at the counters, after which each earlier change is a mark or is owed to a round.
-     * Then it waits for that round, and then for the marks so far, which include the keys that the round could not read.
+    /* A request begins with a fence and a reading of the command counts. After those, each earlier change is marked, or a round is
+     * requested for it. The request waits for that round, and then for the marks so far, which include the keys that the round could
+     * not read.
      *
-     * A flush under that round may remove a key before the round has read it, so that the target keeps an old value. The next round
-     * deletes that key. Later flushes hide nothing that the request waits for, so that they cannot hold it up for ever. */
+     * A flush during that round may remove a key before the round has read it, so that the target keeps an old value. The next round
+     * deletes that key, so the request waits for one more. It ignores later flushes, which hide nothing that it waits for and could
+     * delay it for ever. */
 
     private static final class Waiting {
         long round;
-        boolean extended;
+        boolean coversFlush;
         long mark = -1;
 
         Waiting(long round) {
@@ -42,7 +46,7 @@ final class Settlements {
 
     /** @param fenced requests that were made before the latest fence began */
     void begin(List<CompletableFuture<Void>> fenced) {
-        fenced.forEach(request -> begun.put(request, new Waiting(plan.owed())));
+        fenced.forEach(request -> begun.put(request, new Waiting(plan.requested())));
     }
 
     boolean isEmpty() {
@@ -54,19 +58,19 @@ final class Settlements {
         return begun.values().stream().mapToLong(waiting -> waiting.mark).max().orElse(-1);
     }
 
-    /** Completes the requests that are fulfilled. Call it only while no mark is taken and not yet worked off. */
+    /** Completes the requests that are fulfilled. Call it only when the key of each mark that was taken has been copied. */
     void complete() {
         begun.forEach((request, waiting) -> {
-            if (waiting.round < plan.afterLoss()) { // the gap may have dropped marks that it waits for
-                waiting.round = plan.afterLoss();
-                waiting.extended = false;
+            if (waiting.round < plan.afterGap()) { // the gap may have dropped marks that it waits for
+                waiting.round = plan.afterGap();
+                waiting.coversFlush = false;
                 waiting.mark = -1;
             }
-            if (plan.hasDone(waiting.round) && !waiting.extended) {
-                waiting.round = Math.max(waiting.round, plan.afterGap());
-                waiting.extended = true;
+            if (plan.hasCompleted(waiting.round) && !waiting.coversFlush) {
+                waiting.round = Math.max(waiting.round, plan.afterGapOrFlush());
+                waiting.coversFlush = true;
             }
-            if (plan.hasDone(waiting.round)) {
+            if (plan.hasCompleted(waiting.round)) {
                 waiting.mark = waiting.mark < 0 ? marks.latest() : waiting.mark;
                 if (marks.areTaken(waiting.mark)) {
                     request.complete(null);

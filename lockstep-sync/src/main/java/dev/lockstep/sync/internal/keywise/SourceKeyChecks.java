@@ -54,35 +54,35 @@ final class SourceKeyChecks {
      * @throws SourceLostDataException if the source has lost its data
      */
     boolean check() throws RetryLaterException, InterruptedException {
-        Set<String> followed = followed();
-        boolean guarded = !followed.isEmpty() || guard.hasFoundLoss();
+        Set<String> runIdsWhenLive = runIdsWhenLive();
+        boolean guarded = !runIdsWhenLive.isEmpty() || guard.hasFoundLoss();
         if (guarded && guard.acceptLoss()) {
             return true;
         }
         for (Primary primary : source.all()) {
-            if (primary.runId().isEmpty() || !followed.contains(primary.runId())) {
+            if (primary.runId().isEmpty() || !runIdsWhenLive.contains(primary.runId())) {
                 if (guarded) {
                     guard.check(source.all().indexOf(primary) + 1, "as another process", suspect(primary));
                 }
                 checkHasKeys(primary);
             }
         }
-        return !followed.isEmpty();
+        return !runIdsWhenLive.isEmpty();
     }
 
     /** The run ids of the primaries when the copy was last live. */
-    private Set<String> followed() throws RetryLaterException, InterruptedException {
-        Set<Integer> lanes = new HashSet<>();
-        store.storedRecord().shards().forEach(record -> lanes.add(record.shardNumber()));
-        IntStream.rangeClosed(1, source.all().size()).forEach(lanes::add);
-        Set<String> processes = new HashSet<>();
-        for (int lane : lanes) {
-            String process = guard.runIdWhenLive(lane);
-            if (process != null) {
-                processes.add(process);
+    private Set<String> runIdsWhenLive() throws RetryLaterException, InterruptedException {
+        Set<Integer> shardNumbers = new HashSet<>();
+        store.storedRecord().shards().forEach(record -> shardNumbers.add(record.shardNumber()));
+        IntStream.rangeClosed(1, source.all().size()).forEach(shardNumbers::add);
+        Set<String> runIds = new HashSet<>();
+        for (int shardNumber : shardNumbers) {
+            String runId = guard.runIdWhenLive(shardNumber);
+            if (runId != null) {
+                runIds.add(runId);
             }
         }
-        return processes;
+        return runIds;
     }
 
     private LossGuard.Suspect suspect(Primary primary) {
@@ -97,14 +97,14 @@ final class SourceKeyChecks {
                     more = walk.page();
                     setup.throttle().keys().take(page.size());
                     all += page.size();
-                    lacking += reader.lacking(page);
+                    lacking += reader.countMissing(page);
                 }
                 return new Sweep.Count(all, lacking);
             }
 
             @Override
             public String primary() {
-                return primary.connection().toString();
+                return primary.address().toString();
             }
         };
     }

@@ -42,7 +42,11 @@ final class SourcePrimaries implements AutoCloseable {
     private static final String NO_HISTORY = "0".repeat(40);
 
     /** @param runId of its process; empty if it does not say */
-    record Primary(String shard, ServerConnection connection, String runId) {}
+    record Primary(String shard, ServerConnection connection, String runId) {
+        NodeAddress address() {
+            return connection.node();
+        }
+    }
 
     /** Commands for one database of one primary. */
     record Question(Primary primary, int database, List<CommandWords> commands) {}
@@ -54,14 +58,14 @@ final class SourcePrimaries implements AutoCloseable {
     /** The history that each primary had before its latest promotion. */
     private final Map<Primary, String> formerHistories = new HashMap<>();
 
-    private long moves;
+    private long ownerChanges;
 
     SourcePrimaries(ServerAccess source) {
         this.source = source;
     }
 
     void connect() throws RetryLaterException, InterruptedException {
-        for (Map.Entry<String, Node> each : wanted().entrySet()) {
+        for (Map.Entry<String, Node> each : currentPrimaries().entrySet()) {
             ServerConnection connection = source.connect(
                     each.getValue(), ServerAccess.READER, source.deployment().timeout());
             boolean kept = false;
@@ -78,11 +82,11 @@ final class SourcePrimaries implements AutoCloseable {
                 }
             }
         }
-        lookAtSlots();
+        readSlots();
     }
 
     /** A primary without slots counts too, since it takes writes as soon as it imports one. */
-    private Map<String, Node> wanted() throws RetryLaterException {
+    private Map<String, Node> currentPrimaries() throws RetryLaterException {
         Map<String, Node> primaries = new LinkedHashMap<>();
         for (Shard shard : source.shards()) {
             Node primary = shard.primary();
@@ -101,17 +105,17 @@ final class SourcePrimaries implements AutoCloseable {
     }
 
     List<NodeAddress> addresses() {
-        return all.stream().map(primary -> primary.connection().node()).toList();
+        return all.stream().map(Primary::address).toList();
     }
 
     /** @throws RetryLaterException if a connection is lost, or the source has other primaries now */
     void check() throws RetryLaterException {
         for (Primary primary : all) {
             if (primary.connection().isLost()) {
-                throw suspect(primary, "the connection to " + primary.connection() + " of the source was lost");
+                throw suspect(primary, "the connection to " + primary.address() + " of the source was lost");
             }
         }
-        if (!wanted().values().stream()
+        if (!currentPrimaries().values().stream()
                 .map(Node::address)
                 .collect(Collectors.toSet())
                 .equals(Set.copyOf(addresses()))) {
@@ -120,28 +124,29 @@ final class SourcePrimaries implements AutoCloseable {
     }
 
     private RetryLaterException suspect(Primary primary, String why) {
-        source.suspect(primary.connection().node(), why);
+        source.suspect(primary.address(), why);
         return new RetryLaterException(why);
     }
 
-    /** Asks all primaries at once. Returns the replies to each question, which may be refusals. */
+    /** Asks all primaries at once. Returns the replies to each question, which may be errors. */
     List<List<Reply>> ask(List<Question> questions) throws RetryLaterException, InterruptedException {
-        Map<Primary, Errand> errands = new HashMap<>();
-        int[] places = new int[questions.size()];
-        for (int i = 0; i < places.length; i++) {
+        Map<Primary, Pipeline> pipelines = new HashMap<>();
+        int[] positions = new int[questions.size()];
+        for (int i = 0; i < positions.length; i++) {
             Question question = questions.get(i);
-            places[i] = errands.computeIfAbsent(question.primary(), Errand::new).add(question);
+            positions[i] =
+                    pipelines.computeIfAbsent(question.primary(), Pipeline::new).add(question);
         }
-        errands.values().forEach(Errand::send);
-        for (Errand errand : errands.values()) {
-            errand.await();
+        pipelines.values().forEach(Pipeline::send);
+        for (Pipeline pipeline : pipelines.values()) {
+            pipeline.await();
         }
         List<List<Reply>> replies = new ArrayList<>();
-        for (int i = 0; i < places.length; i++) {
+        for (int i = 0; i < positions.length; i++) {
             Question question = questions.get(i);
-            replies.add(Objects.requireNonNull(errands.get(question.primary()))
+            replies.add(Objects.requireNonNull(pipelines.get(question.primary()))
                     .replies
-                    .subList(places[i], places[i] + question.commands().size()));
+                    .subList(positions[i], positions[i] + question.commands().size()));
         }
         return replies;
     }
@@ -158,14 +163,14 @@ final class SourcePrimaries implements AutoCloseable {
 
     /** The databases of each primary that have keys now. */
     Map<Primary, List<Integer>> databases() throws RetryLaterException, InterruptedException {
-        List<Reply> told = askAll(KEYSPACE);
+        List<Reply> replies = askAll(KEYSPACE);
         Map<Primary, List<Integer>> databases = new LinkedHashMap<>();
-        for (int i = 0; i < told.size(); i++) {
+        for (int i = 0; i < replies.size(); i++) {
             Primary primary = all.get(i);
             databases.put(
                     primary,
                     Keyspace.of(primary.connection()
-                                    .accepted(told.get(i), KEYSPACE)
+                                    .accepted(replies.get(i), KEYSPACE)
                                     .info())
                             .stream()
                             .map(Keyspace::database)
@@ -174,21 +179,19 @@ final class SourcePrimaries implements AutoCloseable {
         return databases;
     }
 
-    /** Asks each primary which slots it has. The topology is too late for that while slots move. */
-    void lookAtSlots() throws RetryLaterException, InterruptedException {
+    /** Asks each primary which slots it has, because the topology lags while slots move. */
+    void readSlots() throws RetryLaterException, InterruptedException {
         if (!source.isSharded()) {
             Arrays.fill(owners, all.get(0));
             return;
         }
-        List<Reply> told = askAll(NODES);
+        List<Reply> replies = askAll(NODES);
         Set<String> ids = new HashSet<>();
-        for (int i = 0; i < told.size(); i++) {
+        for (int i = 0; i < replies.size(); i++) {
             Primary primary = all.get(i);
-            SlotView view = SlotView.of(
-                    primary.connection().accepted(told.get(i), NODES),
-                    primary.connection().node());
+            SlotView view = SlotView.of(primary.connection().accepted(replies.get(i), NODES), primary.address());
             SlotView before = views.put(primary, view);
-            moves += before != null && !before.owned().equals(view.owned()) ? 1 : 0;
+            ownerChanges += before != null && !before.owned().equals(view.owned()) ? 1 : 0;
             ids.add(view.id());
         }
         Arrays.fill(owners, null);
@@ -207,11 +210,11 @@ final class SourcePrimaries implements AutoCloseable {
     }
 
     /** Grows whenever a slot is seen to have another owner. */
-    long moves() {
-        return moves;
+    long ownerChanges() {
+        return ownerChanges;
     }
 
-    /** Whether no slot was migrating or importing at the last look. */
+    /** Whether no slot was migrating or importing at the last {@link #readSlots}. */
     boolean isAtRest() {
         return views.values().stream().allMatch(SlotView::isAtRest);
     }
@@ -233,7 +236,7 @@ final class SourcePrimaries implements AutoCloseable {
                 .orElse(null);
     }
 
-    /** The slots that a primary owns; all if the source has none. */
+    /** The slots that a primary owns; all slots if the source is no Redis Cluster. */
     BitSet slotsOf(Primary primary) {
         SlotView view = views.get(primary);
         return view == null ? SlotSets.all() : view.owned();
@@ -245,7 +248,7 @@ final class SourcePrimaries implements AutoCloseable {
     }
 
     /** The questions for one primary. It leaves database 0 selected. */
-    private final class Errand {
+    private final class Pipeline {
         private final Primary primary;
         private final List<CommandWords> commands = new ArrayList<>();
         private final List<Integer> selects = new ArrayList<>();
@@ -253,11 +256,11 @@ final class SourcePrimaries implements AutoCloseable {
         private @Nullable CompletableFuture<List<Reply>> sent;
         private List<Reply> replies = List.of();
 
-        Errand(Primary primary) {
+        Pipeline(Primary primary) {
             this.primary = primary;
         }
 
-        /** Returns the place of the question's first reply. */
+        /** Returns the position of the question's first reply. */
         int add(Question question) {
             select(question.database());
             commands.addAll(question.commands());
@@ -281,21 +284,21 @@ final class SourcePrimaries implements AutoCloseable {
         /** A primary that has become a replica may be emptied by its new primary, so its answers do not count. */
         void await() throws RetryLaterException, InterruptedException {
             replies = primary.connection().awaitAll(Objects.requireNonNull(sent));
-            for (int place : selects) {
-                primary.connection().accepted(replies.get(place), CommandWords.of("SELECT"));
+            for (int position : selects) {
+                primary.connection().accepted(replies.get(position), CommandWords.of("SELECT"));
             }
             InfoText info = primary.connection()
                     .accepted(replies.get(replies.size() - 1), ROLE)
                     .info();
             String role = info.field("role");
             if (role != null && !role.equals("master")) {
-                throw suspect(primary, primary.connection() + " is not a primary of the source any more");
+                throw suspect(primary, primary.address() + " is not a primary of the source any more");
             }
-            // No feed tells of the keys that a replica loads.
+            // No feed reports the keys that the server loaded while it was a replica.
             String former = Objects.requireNonNullElse(info.field("master_replid2"), NO_HISTORY);
             String seen = formerHistories.put(primary, former);
             if (seen != null && !former.equals(seen) && !former.equals(NO_HISTORY)) {
-                throw suspect(primary, primary.connection() + " of the source has been a replica meanwhile");
+                throw suspect(primary, primary.address() + " of the source has been a replica meanwhile");
             }
         }
     }

@@ -35,7 +35,7 @@ final class SourceScan {
         return left.isEmpty();
     }
 
-    /** The chosen ones among about so many further keys, without a copy's own. */
+    /** Scans about so many further keys, and returns the selected ones. The own keys of a copy are never among them. */
     List<DatabaseKey> page(int count) throws RetryLaterException, InterruptedException {
         Place place = left.element();
         ServerConnection node = place.primary().connection();

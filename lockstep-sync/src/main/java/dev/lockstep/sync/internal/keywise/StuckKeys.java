@@ -8,8 +8,8 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * The large keys at which sessions have ended without an answer. Each new attempt blocks the source for a DUMP, so the copy gives up
- * after a few. Confined to one thread.
+ * Counts how often a server gave no answer while a large key was copied. Each new attempt blocks the source for a DUMP, so the copy gives
+ * up after a few. Confined to one thread.
  */
 final class StuckKeys {
 
@@ -21,8 +21,8 @@ final class StuckKeys {
     /**
      * Returns the failure that ends the session.
      *
-     * @param key the largest of those that were on their way
-     * @throws OperatorNeededException if it ends the copy
+     * @param key the largest key of the batch
+     * @throws OperatorNeededException if the key has failed too often, which ends the copy
      */
     RetryLaterException failed(DatabaseKey key, long bytes, RetryLaterException why) {
         if (bytes < LARGE_BYTES || !why.isUnanswered()) {
@@ -40,7 +40,7 @@ final class StuckKeys {
     }
 
     void arrived(DatabaseKey key) {
-        if (!failures.isEmpty()) { // spares each key the hash of its name
+        if (!failures.isEmpty()) { // saves hashing the name of each key
             failures.remove(key);
         }
     }

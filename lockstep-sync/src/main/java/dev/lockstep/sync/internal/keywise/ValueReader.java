@@ -21,13 +21,13 @@ import org.jspecify.annotations.Nullable;
 /** Reads whole values at the primaries that have them, also while their slots move. Confined to one thread. */
 final class ValueReader {
 
-    /** What is assumed of a key whose size the source does not tell. */
+    /** The size that is assumed of a key if the source does not report it. */
     private static final long UNKNOWN_BYTES = 128 << 10;
 
-    /** Before Redis 7.0 an expiry time is the sum of two readings. */
-    private static final long SLACK_MILLIS = 2;
+    /** Before Redis 7.0 an expiry time is the sum of TIME and PTTL, so two readings of it may differ. */
+    private static final long TOLERANCE_MILLIS = 2;
 
-    private static final long PLAIN_SLACK_MILLIS = 100;
+    private static final long TOLERANCE_WITHOUT_MULTI_MILLIS = 100;
 
     private static final CommandWords MULTI = CommandWords.of("MULTI");
     private static final CommandWords EXEC = CommandWords.of("EXEC");
@@ -37,16 +37,16 @@ final class ValueReader {
     /**
      * @param payload as DUMP gives it; null if there is no such key
      * @param expireAt milliseconds since 1970; -1 if it does not expire
-     * @param slack by how many milliseconds another reading of that time may differ
+     * @param toleranceMillis by how much another reading of that time may differ
      */
     @SuppressWarnings("ArrayRecordComponent") // nobody compares values
-    record Value(DatabaseKey key, String shard, byte @Nullable [] payload, long expireAt, long slack) {}
+    record Value(DatabaseKey key, String shard, byte @Nullable [] payload, long expireAt, long toleranceMillis) {}
 
     /**
      * @param asking whether the primary only imports the key's slot
-     * @param plain whether to do without a transaction, which a server refuses when its memory is used up
+     * @param withoutMulti whether to do without a transaction, which a server refuses when its memory is used up
      */
-    private record Attempt(DatabaseKey key, Primary primary, boolean asking, boolean plain) {}
+    private record Attempt(DatabaseKey key, Primary primary, boolean asking, boolean withoutMulti) {}
 
     private final SourcePrimaries source;
 
@@ -62,24 +62,24 @@ final class ValueReader {
     }
 
     /** Those of these keys that their owners lack, or give no answer about. Only {@link #read} is certain. */
-    List<DatabaseKey> doubtful(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
-        List<Reply> told = askOwners(keys, key -> CommandWords.of(ascii("EXISTS"), key.bytes()));
+    List<DatabaseKey> possiblyMissing(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+        List<Reply> replies = askOwners(keys, key -> CommandWords.of(ascii("EXISTS"), key.bytes()));
         return IntStream.range(0, keys.size())
-                .filter(i -> told.get(i).number(0) == 0)
+                .filter(i -> replies.get(i).number(0) == 0)
                 .mapToObj(keys::get)
                 .toList();
     }
 
     /** How many of these keys the source certainly lacks. */
-    long lacking(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
-        long lacking = 0;
-        for (Reply told : askOwners(keys, key -> CommandWords.of(ascii("EXISTS"), key.bytes()))) {
-            if (told instanceof Reply.Failure failure && !failure.code().isRedirect()) {
+    long countMissing(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+        long missing = 0;
+        for (Reply reply : askOwners(keys, key -> CommandWords.of(ascii("EXISTS"), key.bytes()))) {
+            if (reply instanceof Reply.Failure failure && !failure.code().isRedirect()) {
                 throw refusal("The source answered EXISTS with: ", failure);
             }
-            lacking += told.number(1) == 0 ? 1 : 0;
+            missing += reply.number(1) == 0 ? 1 : 0;
         }
-        return lacking;
+        return missing;
     }
 
     private List<Reply> askOwners(List<DatabaseKey> keys, Function<DatabaseKey, CommandWords> command)
@@ -113,14 +113,14 @@ final class ValueReader {
             }
         }
         while (!attempts.isEmpty()) {
-            List<List<Reply>> told =
+            List<List<Reply>> replies =
                     source.ask(attempts.stream().map(ValueReader::question).toList());
             List<Attempt> again = new ArrayList<>();
-            for (int i = 0; i < told.size(); i++) {
+            for (int i = 0; i < replies.size(); i++) {
                 Attempt attempt = attempts.get(i);
-                Reply.Failure failure = firstFailure(told.get(i));
-                Value value = failure == null ? value(attempt, told.get(i)) : null;
-                Attempt next = failure == null ? null : after(attempt, failure);
+                Reply.Failure failure = firstFailure(replies.get(i));
+                Value value = failure == null ? value(attempt, replies.get(i)) : null;
+                Attempt next = failure == null ? null : nextAttempt(attempt, failure);
                 if (value != null) {
                     values.add(value);
                 } else if (next != null) {
@@ -133,21 +133,21 @@ final class ValueReader {
             attempts = again;
         }
         if (moving) {
-            source.lookAtSlots();
+            source.readSlots();
         }
         return values;
     }
 
     /** The next attempt; null if the key has to wait. */
-    private @Nullable Attempt after(Attempt attempt, Reply.Failure failure) throws RetryLaterException {
+    private @Nullable Attempt nextAttempt(Attempt attempt, Reply.Failure failure) throws RetryLaterException {
         if (failure.isSlotMove()) {
             Primary importer = failure.is(ErrorCode.ASK) && !attempt.asking() ? source.importerOf(attempt.key()) : null;
-            return importer == null ? null : new Attempt(attempt.key(), importer, true, attempt.plain());
+            return importer == null ? null : new Attempt(attempt.key(), importer, true, attempt.withoutMulti());
         }
-        if (failure.is(ErrorCode.OOM) && !attempt.plain()) {
+        if (failure.is(ErrorCode.OOM) && !attempt.withoutMulti()) {
             return new Attempt(attempt.key(), attempt.primary(), attempt.asking(), true);
         }
-        throw refusal(attempt.primary().connection() + " answered a read of the " + attempt.key() + " with: ", failure);
+        throw refusal(attempt.primary().address() + " answered a read of the " + attempt.key() + " with: ", failure);
     }
 
     private static RetryLaterException refusal(String what, Reply.Failure failure) {
@@ -164,7 +164,7 @@ final class ValueReader {
         List<CommandWords> reads = new ArrayList<>(expiry);
         reads.add(CommandWords.of(ascii("DUMP"), name));
         List<CommandWords> commands = new ArrayList<>();
-        if (attempt.plain()) {
+        if (attempt.withoutMulti()) {
             reads.addAll(expiry);
             for (CommandWords read : reads) {
                 commands.addAll(attempt.asking() ? List.of(ASKING, read) : List.of(read));
@@ -188,31 +188,35 @@ final class ValueReader {
     }
 
     /** Null if the expiry time changed around a read without a transaction. */
-    private static @Nullable Value value(Attempt attempt, List<Reply> told) {
-        List<Reply> reads = attempt.plain()
-                ? told.stream()
+    private static @Nullable Value value(Attempt attempt, List<Reply> replies) {
+        List<Reply> reads = attempt.withoutMulti()
+                ? replies.stream()
                         .filter(reply -> !(reply instanceof Reply.Status))
                         .toList()
-                : told.get(told.size() - 1).elements();
+                : replies.get(replies.size() - 1).elements();
         ExpiryTimes expiries = attempt.primary().connection().expiries();
-        boolean summed = expiries == ExpiryTimes.LEFT;
-        int dump = summed ? 2 : 1;
-        if (reads.size() != (attempt.plain() ? 2 * dump + 1 : dump + 1)) {
-            throw new OperatorNeededException(attempt.primary().connection() + " gave " + reads.size()
+        boolean isRelative = expiries == ExpiryTimes.LEFT;
+        int dump = isRelative ? 2 : 1;
+        if (reads.size() != (attempt.withoutMulti() ? 2 * dump + 1 : dump + 1)) {
+            throw new OperatorNeededException(attempt.primary().address() + " gave " + reads.size()
                     + " answers to a read of the " + attempt.key() + ", which is not one for each command."
                     + " Is it a Redis or Valkey server?");
         }
         long expireAt = expiry(expiries, reads);
         byte[] payload = reads.get(dump).bytes();
-        if (attempt.plain()) {
+        if (attempt.withoutMulti()) {
             long afterwards = expiry(expiries, reads.subList(dump + 1, reads.size()));
-            if (Math.abs(afterwards - expireAt) > (summed && expireAt >= 0 ? PLAIN_SLACK_MILLIS : 0)
+            if (Math.abs(afterwards - expireAt) > (isRelative && expireAt >= 0 ? TOLERANCE_WITHOUT_MULTI_MILLIS : 0)
                     || (payload != null && expireAt < -1)) {
                 return null;
             }
         }
         return new Value(
-                attempt.key(), attempt.primary().shard(), payload, Math.max(-1, expireAt), summed ? SLACK_MILLIS : 0);
+                attempt.key(),
+                attempt.primary().shard(),
+                payload,
+                Math.max(-1, expireAt),
+                isRelative ? TOLERANCE_MILLIS : 0);
     }
 
     private static long expiry(ExpiryTimes expiries, List<Reply> reads) {

@@ -28,7 +28,7 @@ public final class WriteCounts {
     private WriteCounts() {}
 
     /**
-     * The count of each primary, under its address and run id. A server that has restarted has another name.
+     * The count of each primary, keyed by its address and run id. So a server that has restarted has another key.
      *
      * @throws OperatorNeededException if a primary does not count
      */
@@ -36,15 +36,15 @@ public final class WriteCounts {
         Map<String, Long> counts = new TreeMap<>();
         for (NodeAddress node : source.primaries()) {
             try (ServerConnection probe = source.probe(node)) {
-                String process = probe.askOrError("INFO", "server").info().field("run_id");
-                counts.put(node + " (run " + process + ")", writes(probe));
+                String runId = probe.askOrError("INFO", "server").info().field("run_id");
+                counts.put(node + " (run " + runId + ")", writes(probe));
             }
         }
         return counts;
     }
 
     private static long writes(ServerConnection probe) throws RetryLaterException, InterruptedException {
-        CommandCounts counts = CommandCounts.of(probe.askOrError(CommandCounts.QUESTION));
+        CommandCounts counts = CommandCounts.of(probe.askOrError(CommandCounts.INFO));
         if (!counts.areKnown()) {
             throw new OperatorNeededException(probe.node()
                     + " does not count its commands (INFO commandstats), so nothing can prove that nobody writes there."

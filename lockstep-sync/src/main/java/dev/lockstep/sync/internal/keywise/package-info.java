@@ -1,5 +1,5 @@
 /**
- * Copies a source that refuses PSYNC: reads each key that may have changed as a whole, and puts it in place at the target.
+ * Copies a source that refuses PSYNC: reads each key that may have changed as a whole, and writes it to the target.
  *
  * <p>Knows nothing of snapshots, streams of commands or spools. docs/sync-without-psync.md says what it promises.
  */

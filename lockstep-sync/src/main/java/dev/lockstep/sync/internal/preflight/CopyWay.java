@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
  */
 public record CopyWay(Kind kind, String refusal) {
 
-    /* Only a refusal that will not pass leads to the weaker way. And a copy that has begun by PSYNC stays with it even then: its
-     * user relies on the order of writes, and a right that was taken away can be given back. */
+    /* Only a permanent refusal leads to a copy key by key, which promises less. A copy that has begun by PSYNC never changes to it:
+     * its user relies on the order of writes, and can grant a lost permission again. */
 
     enum Kind {
         REPLICA,
@@ -69,10 +69,10 @@ public record CopyWay(Kind kind, String refusal) {
     }
 
     /** Tells the user of a copy key by key why it is one, and what it promises. */
-    public Finding warning(ChangeDetection news) {
+    public Finding warning(ChangeDetection detection) {
         return new Finding(
                 Weight.WARNING,
-                "The source refuses PSYNC (" + refusal + "), so it is copied key by key. " + news.describe() + ". "
+                "The source refuses PSYNC (" + refusal + "), so it is copied key by key. " + detection.describe() + ". "
                         + PROMISE,
                 "For a copy in the source's order, allow +psync and +replconf, or give the name of a renamed PSYNC with"
                         + " --psync-command. See docs/sync-without-psync.md");

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * @param sources the primaries of the source
  * @param targets the primaries of the target, first that of slot 0
  * @param sharded whether the target is a Redis Cluster
- * @param held the target's record of a copy
+ * @param storedCopy the target's record of a copy
  * @param owner the process that copies to the target now; null if there is none
  * @param writtenPerSecond how many bytes the source writes; -1 if that is not known
  */
@@ -18,26 +18,26 @@ record DeploymentFacts(
         List<ServerFacts> sources,
         List<ServerFacts> targets,
         boolean sharded,
-        Held held,
+        StoredCopy storedCopy,
         @Nullable String owner,
         long writtenPerSecond) {
 
     /**
      * What the target has of an earlier copy.
      *
-     * @param copy whether it holds a copy
+     * @param exists whether the target holds one
      * @param selection the keys of that copy
      * @param ownKeys how many own keys a copy has left in slot 0
      */
-    record Held(boolean copy, @Nullable String selection, long ownKeys) {
-        static final Held NOTHING = new Held(false, null, 0);
+    record StoredCopy(boolean exists, @Nullable String selection, long ownKeys) {
+        static final StoredCopy NOTHING = new StoredCopy(false, null, 0);
     }
 
-    long source(String field) {
+    long sumAtSource(String field) {
         return sources.stream().mapToLong(server -> server.number(field)).sum();
     }
 
-    long target(String field) {
+    long sumAtTarget(String field) {
         return targets.stream().mapToLong(server -> server.number(field)).sum();
     }
 }

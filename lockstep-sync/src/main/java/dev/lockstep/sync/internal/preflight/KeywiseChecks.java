@@ -40,7 +40,7 @@ final class KeywiseChecks {
         return needed;
     }
 
-    /** What {@link PreflightChecks} does not say of a server that was asked for {@link #needed}. */
+    /** The findings beyond those of {@link PreflightChecks}, for a server whose rights were checked for {@link #needed}. */
     static List<Finding> of(ServerFacts server) {
         List<Finding> findings = new ArrayList<>();
         List<String> absent = new ArrayList<>(server.rights().absent());

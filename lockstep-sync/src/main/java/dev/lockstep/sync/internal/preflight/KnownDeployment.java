@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
  *
  * @param asTyped see {@link DeploymentIdentity#asTyped}
  * @param histories of its primaries, and those that they continue
- * @param memory its record of the copy into it that has the name which was asked for
+ * @param storedRecord its record of the copy with the requested name
  * @param copies its records of all copies into it
  * @param listed its register of named copies
  */
@@ -36,18 +36,18 @@ public record KnownDeployment(
         String asTyped,
         DeploymentIdentity identity,
         Set<String> histories,
-        CopyRecord memory,
+        CopyRecord storedRecord,
         Map<OwnKeys, CopyRecord> copies,
         CopyRegister.Listed listed) {
 
     private static final Logger LOG = LoggerFactory.getLogger(KnownDeployment.class);
 
     /** Whether a copy into this server's deployment was stopped because its source had lost its data. */
-    static boolean notesLoss(ServerConnection first, OwnKeys own) throws RetryLaterException, InterruptedException {
+    static boolean hasLossNote(ServerConnection first, OwnKeys own) throws RetryLaterException, InterruptedException {
         return first.askOrError("HGET", own.checkpoints(0), Note.LOST.name()).string() != null;
     }
 
-    static KnownDeployment look(ServerAccess access, OwnKeys own) throws RetryLaterException, InterruptedException {
+    static KnownDeployment read(ServerAccess access, OwnKeys own) throws RetryLaterException, InterruptedException {
         Set<String> histories = new HashSet<>();
         access.shards().forEach(shard -> histories.addAll(Shards.histories(shard)));
         try (ServerConnection probe =
@@ -65,8 +65,8 @@ public record KnownDeployment(
             Map<OwnKeys, CopyRecord> copies = new LinkedHashMap<>();
             copies.put(OwnKeys.UNNAMED, CopyRecord.of(records, OwnKeys.UNNAMED));
             for (String name : listed.entries().keySet()) {
-                OwnKeys its = new OwnKeys(name);
-                copies.put(its, CopyRecord.of(probe.askOrError("HGETALL", its.records()), its));
+                OwnKeys keysOfCopy = new OwnKeys(name);
+                copies.put(keysOfCopy, CopyRecord.of(probe.askOrError("HGETALL", keysOfCopy.records()), keysOfCopy));
             }
             String nodes =
                     access.isSharded() ? probe.askOrError("CLUSTER", "NODES").string() : "";
@@ -113,7 +113,7 @@ public record KnownDeployment(
         return isBack && selection.mayShareKeys(CopyRecord.parseSelection(copy.selection()));
     }
 
-    /** What the other copies into this deployment mean for one of this selection. */
+    /** What the other copies into this deployment mean for a new copy with this selection. */
     List<Finding> sharing(Selection selection) {
         String objection = listed.objection(selection);
         if (objection != null) {

@@ -25,7 +25,7 @@ public final class NeededRights {
             CommandWords.of("MULTI"),
             CommandWords.of("EXEC"));
 
-    /** One at least of each command that is sent to replicas and has keys, except those that only a server may send. */
+    /** At least one example of each command that has keys and reaches replicas, except those that only a server may send. */
     public static final String WRITES = """
             APPEND k v
             ARDEL k 0 1

@@ -30,20 +30,20 @@ final class PreflightChecks {
     private static final long CLOCK_MILLIS = 500;
     private static final long USUAL_BULK = 512 * MIB;
 
-    private final DeploymentFacts seen;
+    private final DeploymentFacts facts;
     private final Selection selection;
     private final Existing existing;
     private final List<Finding> findings = new ArrayList<>();
 
-    private PreflightChecks(DeploymentFacts seen, Selection selection, Existing existing) {
-        this.seen = seen;
+    private PreflightChecks(DeploymentFacts facts, Selection selection, Existing existing) {
+        this.facts = facts;
         this.selection = selection;
         this.existing = existing;
     }
 
     /** The failures that INFO alone proves. They prevent the start of a copy. */
-    static List<Finding> fatal(DeploymentFacts seen, Selection selection) {
-        PreflightChecks checks = new PreflightChecks(seen, selection, Existing.REPLACE);
+    static List<Finding> fatal(DeploymentFacts facts, Selection selection) {
+        PreflightChecks checks = new PreflightChecks(facts, selection, Existing.REPLACE);
         checks.databases();
         checks.eviction();
         return checks.findings.stream()
@@ -52,8 +52,8 @@ final class PreflightChecks {
     }
 
     /** @param keywise whether the source is copied key by key; {@link KeywiseChecks} has more for that */
-    static List<Finding> all(DeploymentFacts seen, Selection selection, Existing existing, boolean keywise) {
-        PreflightChecks checks = new PreflightChecks(seen, selection, existing);
+    static List<Finding> all(DeploymentFacts facts, Selection selection, Existing existing, boolean keywise) {
+        PreflightChecks checks = new PreflightChecks(facts, selection, existing);
         checks.sides();
         checks.rights(keywise);
         checks.modules();
@@ -97,10 +97,10 @@ final class PreflightChecks {
     }
 
     private void sides() {
-        ok("The source is " + side(seen.sources(), selection::hasSourceDatabase));
-        ok("The target is " + side(seen.targets(), selection::hasDatabase));
+        ok("The source is " + side(facts.sources(), selection::hasSourceDatabase));
+        ok("The target is " + side(facts.targets(), selection::hasDatabase));
         int libraries =
-                seen.sources().stream().mapToInt(ServerFacts::libraries).max().orElse(0);
+                facts.sources().stream().mapToInt(ServerFacts::libraries).max().orElse(0);
         if (libraries > 0) {
             ok("The source has " + libraries + " libraries of functions, which are copied too");
         }
@@ -121,8 +121,8 @@ final class PreflightChecks {
     }
 
     private void rights(boolean keywise) {
-        rights("source", seen.sources(), keywise ? Set.of("memory") : NeededRights.dispensable(), !keywise);
-        rights("target", seen.targets(), Set.of(), false);
+        rights("source", facts.sources(), keywise ? Set.of("memory") : NeededRights.dispensable(), !keywise);
+        rights("target", facts.targets(), Set.of(), false);
     }
 
     /**
@@ -134,16 +134,16 @@ final class PreflightChecks {
             ServerFacts.Rights rights = server.rights();
             String user = rights.user() == null ? "its user" : "user '" + rights.user() + "'";
             String place = "At " + server.address() + " of the " + side + " " + user + " may not call ";
-            List<String> missed = new ArrayList<>(rights.lacking());
-            missed.retainAll(dispensable);
+            List<String> lackingDispensable = new ArrayList<>(rights.lacking());
+            lackingDispensable.retainAll(dispensable);
             List<String> lacking = new ArrayList<>(NeededRights.summary(rights.lacking()));
             lacking.removeAll(dispensable);
-            if (repairs && !missed.isEmpty()) {
+            if (repairs && !lackingDispensable.isEmpty()) {
                 warn(
-                        place + String.join(", ", missed)
+                        place + String.join(", ", lackingDispensable)
                                 + ": a key that comes to differ cannot be read by itself, so sync makes a new full"
                                 + " copy instead",
-                        grant(missed));
+                        grant(lackingDispensable));
             }
             if (rights.absent().contains("psync")) {
                 fail(
@@ -173,11 +173,11 @@ final class PreflightChecks {
     }
 
     private void modules() {
-        Set<String> there = new TreeSet<>();
-        seen.targets().forEach(server -> there.addAll(server.modules()));
+        Set<String> atTarget = new TreeSet<>();
+        facts.targets().forEach(server -> atTarget.addAll(server.modules()));
         Set<String> missing = new TreeSet<>();
-        seen.sources().forEach(server -> missing.addAll(server.modules()));
-        missing.removeAll(there);
+        facts.sources().forEach(server -> missing.addAll(server.modules()));
+        missing.removeAll(atTarget);
         missing.remove("lua"); // Valkey lists its own scripting engine, which has no keys
         if (!missing.isEmpty()) {
             warn(
@@ -189,7 +189,7 @@ final class PreflightChecks {
 
     private void indexes() {
         Set<String> missing = new TreeSet<>();
-        for (ServerFacts server : seen.sources()) {
+        for (ServerFacts server : facts.sources()) {
             if (server.indexes() != null) {
                 missing.addAll(server.indexes());
             } else if (server.modules().contains("search")) {
@@ -199,7 +199,7 @@ final class PreflightChecks {
                         "Grant +ft._list and ask again");
             }
         }
-        seen.targets().stream()
+        facts.targets().stream()
                 .map(ServerFacts::indexes)
                 .filter(Objects::nonNull)
                 .forEach(missing::removeAll);
@@ -212,8 +212,8 @@ final class PreflightChecks {
     }
 
     private void formats() {
-        ServerFacts from = seen.sources().get(0);
-        ServerFacts to = seen.targets().get(0);
+        ServerFacts from = facts.sources().get(0);
+        ServerFacts to = facts.targets().get(0);
         RdbFormat source = from.format();
         RdbFormat target = to.format();
         if (source == null || target == null) {
@@ -248,17 +248,17 @@ final class PreflightChecks {
 
     private void databases() {
         Set<Integer> used = new TreeSet<>();
-        seen.sources().forEach(server -> used.addAll(server.keys().keySet()));
+        facts.sources().forEach(server -> used.addAll(server.keys().keySet()));
         used.removeIf(database -> !selection.hasSourceDatabase(database));
-        long there = seen.sharded() ? 1 : seen.targets().get(0).setting("databases", 16);
-        used.removeIf(database -> selection.map().database(database) < there);
+        long available = facts.sharded() ? 1 : facts.targets().get(0).setting("databases", 16);
+        used.removeIf(database -> selection.map().database(database) < available);
         if (used.isEmpty()) {
             return;
         }
         String what = "The source has keys in database "
                 + used.stream().map(String::valueOf).collect(Collectors.joining(", ")) + ", and "
-                + (seen.sharded() ? "a Redis Cluster has database 0 only" : "the target has " + there);
-        String advice = seen.sharded()
+                + (facts.sharded() ? "a Redis Cluster has database 0 only" : "the target has " + available);
+        String advice = facts.sharded()
                 ? "Choose database 0 (--databases 0), map the others to it (--map-database), or copy to a target that is no cluster"
                 : "Set databases in the target's configuration to more, or choose some (--databases)";
         if (selection.keys().isAll()) {
@@ -269,10 +269,10 @@ final class PreflightChecks {
     }
 
     private void sourceBuffers() {
-        long rate = seen.writtenPerSecond();
-        for (ServerFacts server : seen.sources()) {
+        long rate = facts.writtenPerSecond();
+        for (ServerFacts server : facts.sources()) {
             long backlog = server.number("repl_backlog_size");
-            long shareOfRate = rate / seen.sources().size();
+            long shareOfRate = rate / facts.sources().size();
             if (rate > 0 && backlog / Math.max(1, shareOfRate) < SHORT_BACKLOG_SECONDS) {
                 warn(
                         server.address() + " writes about " + mib(shareOfRate) + "/s, and its backlog of "
@@ -308,30 +308,31 @@ final class PreflightChecks {
     }
 
     private void targetState() {
-        if (seen.owner() != null) {
-            fail("Another process copies to this target: " + seen.owner(), "Stop that one first");
+        if (facts.owner() != null) {
+            fail("Another process copies to this target: " + facts.owner(), "Stop that one first");
         }
-        long there = keys(seen.targets(), selection::hasDatabase) - seen.held().ownKeys();
+        long targetKeys = keys(facts.targets(), selection::hasDatabase)
+                - facts.storedCopy().ownKeys();
         boolean someOnly = !selection.keys().isAll()
                 || selection.map().renames()
                 || selection.own().isNamed();
-        if (seen.held().copy()) {
-            Finding objection = SelectionCheck.objection(seen.held().selection(), selection);
+        if (facts.storedCopy().exists()) {
+            Finding objection = SelectionCheck.objection(facts.storedCopy().selection(), selection);
             if (objection == null) {
                 ok("The target holds this copy already, and sync continues it");
             } else {
                 findings.add(objection);
             }
-        } else if (there > 0) {
+        } else if (targetKeys > 0) {
             switch (existing) {
                 case REPLACE ->
                     warn(
-                            "The target has " + number(there) + " keys: those "
+                            "The target has " + number(targetKeys) + " keys: those "
                                     + (someOnly ? "of the chosen ones " : "") + "that the source does not have will be"
                                     + " removed",
                             "If they are needed, choose another target");
                 case FAIL -> {
-                    String what = "The target has " + number(there) + " keys (--existing fail)";
+                    String what = "The target has " + number(targetKeys) + " keys (--existing fail)";
                     String advice = selection.isAll()
                             ? "Empty it, or choose --existing replace or wipe"
                             : "Choose --existing replace, which touches only the chosen keys";
@@ -343,7 +344,7 @@ final class PreflightChecks {
                 }
                 case WIPE ->
                     warn(
-                            "The target has " + number(there) + " keys, and "
+                            "The target has " + number(targetKeys) + " keys, and "
                                     + (selection.own().isNamed()
                                             ? "the chosen ones will be removed"
                                             : selection.isAll()
@@ -357,7 +358,7 @@ final class PreflightChecks {
     }
 
     private void targetWrites() {
-        for (ServerFacts server : seen.targets()) {
+        for (ServerFacts server : facts.targets()) {
             long wanted = server.setting("min-replicas-to-write", 0);
             if (wanted > server.number("connected_slaves")) {
                 fail(
@@ -384,7 +385,7 @@ final class PreflightChecks {
     }
 
     private void eviction() {
-        for (ServerFacts server : seen.targets()) {
+        for (ServerFacts server : facts.targets()) {
             if (server.mayEvict()) {
                 fail(
                         server.address() + " of the target removes keys by itself when its memory is used up"
@@ -396,27 +397,27 @@ final class PreflightChecks {
     }
 
     private void memory() {
-        if (seen.targets().stream().anyMatch(server -> server.number("maxmemory") == 0)) {
+        if (facts.targets().stream().anyMatch(server -> server.number("maxmemory") == 0)) {
             return;
         }
-        long room = seen.target("maxmemory");
-        long data = seen.source("used_memory_dataset");
+        long room = facts.sumAtTarget("maxmemory");
+        long data = facts.sumAtSource("used_memory_dataset");
         if (data > room && selection.isAll()) {
             fail(
                     "The data of the source takes " + mib(data) + ", and the target may take " + mib(room)
                             + " (maxmemory)",
                     "Set maxmemory to more, or add shards");
-        } else if (seen.source("used_memory") > room) {
+        } else if (facts.sumAtSource("used_memory") > room) {
             warn(
-                    "The source uses " + mib(seen.source("used_memory")) + ", and the target may take " + mib(room)
-                            + " (maxmemory)",
+                    "The source uses " + mib(facts.sumAtSource("used_memory")) + ", and the target may take "
+                            + mib(room) + " (maxmemory)",
                     "Watch it, or set maxmemory to more. A copy waits when the memory is used up");
         }
     }
 
     private void clocks() {
-        for (ServerFacts from : seen.sources()) {
-            for (ServerFacts to : seen.targets()) {
+        for (ServerFacts from : facts.sources()) {
+            for (ServerFacts to : facts.targets()) {
                 long ahead = to.aheadMillis() - from.aheadMillis();
                 if (Math.abs(ahead) > CLOCK_MILLIS) {
                     warn(

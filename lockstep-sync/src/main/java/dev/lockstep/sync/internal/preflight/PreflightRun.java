@@ -45,8 +45,8 @@ public final class PreflightRun {
     private static final Logger LOG = LoggerFactory.getLogger(PreflightRun.class);
     private static final long MEASURED_MILLIS = 1_000;
     private static final long ASK_AGAIN_MILLIS = 500;
-    private static final String[] OF_SOURCE = {"client-output-buffer-limit", SourceChecks.DISKLESS};
-    private static final String[] OF_TARGET = {
+    private static final String[] SOURCE_SETTINGS = {"client-output-buffer-limit", SourceChecks.DISKLESS};
+    private static final String[] TARGET_SETTINGS = {
         "databases", "proto-max-bulk-len", "min-replicas-to-write", "stop-writes-on-bgsave-error"
     };
 
@@ -68,7 +68,7 @@ public final class PreflightRun {
                 .flatMap(shard -> Shards.nodeToReplicate(shard).stream())
                 .toList();
         PsyncOffer offer = PsyncOffer.of(source, nodes, psync());
-        // The answer decides the way of the whole run.
+        // The answer decides between PSYNC and key by key for the whole run, so an unclear one is worth a retry.
         for (int again = 0; again < 2 && offer.verdict() == PsyncOffer.Verdict.UNKNOWN; again++) {
             Thread.sleep(ASK_AGAIN_MILLIS);
             offer = PsyncOffer.of(source, nodes, psync());
@@ -76,9 +76,9 @@ public final class PreflightRun {
         return offer;
     }
 
-    /** @param memory the target's record of a copy from this source */
-    public CopyWay way(PsyncOffer offer, CopyRecord memory) {
-        return CopyWay.of(offer, psync().isRenamed(), memory.shards());
+    /** @param storedRecord the target's record of a copy from this source */
+    public CopyWay way(PsyncOffer offer, CopyRecord storedRecord) {
+        return CopyWay.of(offer, psync().isRenamed(), storedRecord.shards());
     }
 
     private OwnKeys own() {
@@ -105,7 +105,8 @@ public final class PreflightRun {
             List<ServerFacts> sources = source.askEach(source.primaries(), server -> server.facts());
             List<ServerFacts> targets = target.askEach(target.primaries(), server -> server.facts("databases"));
             List<Finding> fatal = PreflightChecks.fatal(
-                    new DeploymentFacts(sources, targets, target.isSharded(), DeploymentFacts.Held.NOTHING, null, -1),
+                    new DeploymentFacts(
+                            sources, targets, target.isSharded(), DeploymentFacts.StoredCopy.NOTHING, null, -1),
                     options.selection);
             if (!fatal.isEmpty()) {
                 throw new SyncException(fatal.get(0).toString());
@@ -127,35 +128,37 @@ public final class PreflightRun {
         checkApart();
         try {
             List<NodeAddress> primaries = source.primaries();
-            KnownDeployment here = KnownDeployment.look(source, OwnKeys.UNNAMED);
-            KnownDeployment there = KnownDeployment.look(target, own());
-            CopyRecord memory = here.isSourceOf(there.memory()) ? there.memory() : CopyRecord.NOTHING;
+            KnownDeployment sourceSide = KnownDeployment.read(source, OwnKeys.UNNAMED);
+            KnownDeployment targetSide = KnownDeployment.read(target, own());
+            CopyRecord storedRecord =
+                    sourceSide.isSourceOf(targetSide.storedRecord()) ? targetSide.storedRecord() : CopyRecord.NOTHING;
             PsyncOffer offer = offer();
-            CopyWay way = way(offer, memory);
+            CopyWay way = way(offer, storedRecord);
             List<ServerFacts> sources = source.askEach(
                     primaries,
-                    server -> new ServerInspection(server).facts(neededAtSource(way, server), wallClock, OF_SOURCE));
+                    server -> new ServerInspection(server)
+                            .facts(neededAtSource(way, server), wallClock, SOURCE_SETTINGS));
             List<ServerFacts> targets = new ArrayList<>();
-            DeploymentFacts.Held held = DeploymentFacts.Held.NOTHING;
+            DeploymentFacts.StoredCopy storedCopy = DeploymentFacts.StoredCopy.NOTHING;
             String owner = null;
             boolean lost = false;
             for (NodeAddress node : target.primaries()) {
                 try (ServerConnection probe = target.probe(node)) {
                     if (targets.isEmpty()) {
                         owner = probe.askOrError("GET", own().owner()).string();
-                        held = held(probe, memory);
-                        lost = KnownDeployment.notesLoss(probe, own());
+                        storedCopy = storedCopy(probe, storedRecord);
+                        lost = KnownDeployment.hasLossNote(probe, own());
                     }
                     targets.add(new ServerInspection(probe)
                             .facts(
                                     NeededRights.ofTarget(slotOf(target.topology(), node), target.isSharded(), own()),
                                     wallClock,
-                                    OF_TARGET));
+                                    TARGET_SETTINGS));
                 }
             }
-            long rate = way.isKeywise() ? -1 : rate(primaries, sources);
+            long writeRate = way.isKeywise() ? -1 : writeRate(primaries, sources);
             List<Finding> findings = new ArrayList<>(PreflightChecks.all(
-                    new DeploymentFacts(sources, targets, target.isSharded(), held, owner, rate),
+                    new DeploymentFacts(sources, targets, target.isSharded(), storedCopy, owner, writeRate),
                     options.selection,
                     options.existing,
                     way.isKeywise()));
@@ -167,22 +170,26 @@ public final class PreflightRun {
                 findings.addAll(sourceMemory(sources));
                 sources.forEach(server -> SourceChecks.snapshot(server).ifPresent(findings::add));
             }
-            if (!options.acceptsLoss && (lost || (held.copy() && !way.isKeywise()))) {
+            if (!options.acceptsLoss && (lost || (storedCopy.exists() && !way.isKeywise()))) {
                 SourceChecks.loss(
                                 sources,
-                                memory.shards().stream()
+                                storedRecord.shards().stream()
                                         .map(ShardRecord::history)
                                         .toList(),
                                 lost)
                         .ifPresent(findings::add);
             }
-            String circle = here.circleWith(there, options.selection);
+            String circle = sourceSide.circleWith(targetSide, options.selection);
             if (circle != null) {
                 findings.add(new Finding(Weight.FAILS, circle, ""));
             }
-            findings.addAll(there.sharing(options.selection));
+            findings.addAll(targetSide.sharing(options.selection));
             // The keys of a shared target may all belong to other copies.
-            if (!own().isNamed() && !options.emptiesTarget && !held.copy() && isEmpty(sources) && !isEmpty(targets)) {
+            if (!own().isNamed()
+                    && !options.emptiesTarget
+                    && !storedCopy.exists()
+                    && isEmpty(sources)
+                    && !isEmpty(targets)) {
                 findings.add(new Finding(
                         Weight.FAILS,
                         "The source holds no key, but the target does: nothing will be removed, and the copy waits until the"
@@ -203,7 +210,7 @@ public final class PreflightRun {
         if (way.isKeywise()) {
             return KeywiseChecks.needed(ExpiryTimes.of(probe.facts().version()), source.isSharded());
         }
-        // The offer has tried a renamed command, whose name no finding may show.
+        // PsyncOffer has tried a renamed PSYNC already, and no finding may show its name.
         return NeededRights.ofSource().stream()
                 .filter(command -> !(psync().isRenamed() && command.name().equals("PSYNC")))
                 .toList();
@@ -275,14 +282,14 @@ public final class PreflightRun {
     /** Refuses a source that is itself a copy of the target, and a target in which another copy is in the way. Returns the source. */
     public KnownDeployment checkOtherCopies() throws InterruptedException {
         try {
-            KnownDeployment here = KnownDeployment.look(source, OwnKeys.UNNAMED);
-            KnownDeployment there = KnownDeployment.look(target, own());
-            String circle = here.circleWith(there, options.selection);
-            String objection = circle != null ? circle : there.listed().objection(options.selection);
+            KnownDeployment sourceSide = KnownDeployment.read(source, OwnKeys.UNNAMED);
+            KnownDeployment targetSide = KnownDeployment.read(target, own());
+            String circle = sourceSide.circleWith(targetSide, options.selection);
+            String objection = circle != null ? circle : targetSide.listed().objection(options.selection);
             if (objection != null) {
                 throw new SyncException(objection);
             }
-            return here;
+            return sourceSide;
         } catch (RetryLaterException e) {
             throw new SyncException("A check before the copy failed: " + e.getMessage() + ". Start again", e);
         }
@@ -308,36 +315,36 @@ public final class PreflightRun {
                 .orElse(0);
     }
 
-    private DeploymentFacts.Held held(ServerConnection probe, CopyRecord memory)
+    private DeploymentFacts.StoredCopy storedCopy(ServerConnection probe, CopyRecord storedRecord)
             throws RetryLaterException, InterruptedException {
         Reply own = probe.askOrError(
                 "EXISTS", own().records(), own().owner(), own().epoch(), own().checkpoints(0), own().waitMarker(0));
-        return new DeploymentFacts.Held(memory.isBegun(), memory.selection(), own.number(0));
+        return new DeploymentFacts.StoredCopy(storedRecord.isBegun(), storedRecord.selection(), own.number(0));
     }
 
-    /** A primary without a backlog does not count its writes. All its network input then counts as writes. */
-    private long rate(List<NodeAddress> primaries, List<ServerFacts> before)
+    /** The bytes that the source writes per second. A primary without a backlog does not count them, so its network input stands in. */
+    private long writeRate(List<NodeAddress> primaries, List<ServerFacts> before)
             throws RetryLaterException, InterruptedException {
         Thread.sleep(MEASURED_MILLIS);
         List<ServerFacts> after = source.askEach(primaries, server -> server.facts());
-        long rate = 0;
+        long writeRate = 0;
         for (int i = 0; i < after.size(); i++) {
             ServerFacts now = after.get(i);
             long written = now.number("master_repl_offset") - before.get(i).number("master_repl_offset");
             boolean counts = now.number("repl_backlog_active") == 1;
-            rate += counts
+            writeRate += counts
                     ? Math.max(0, written)
                     : (long) (1024 * Double.parseDouble("0" + now.text("instantaneous_input_kbps")));
         }
-        return rate;
+        return writeRate;
     }
 
     private List<Finding> spool(List<ServerFacts> sources) {
         Path folder =
                 options.spoolFolder(source.deployment(), target.deployment()).toAbsolutePath();
-        Path there = folder;
-        while (there != null && !Files.exists(there)) {
-            there = there.getParent();
+        Path nearest = folder;
+        while (nearest != null && !Files.exists(nearest)) {
+            nearest = nearest.getParent();
         }
         long largest = sources.stream()
                 .mapToLong(server -> server.number("used_memory_dataset"))
@@ -348,13 +355,13 @@ public final class PreflightRun {
                 .sum();
         List<Finding> findings = new ArrayList<>();
         try {
-            if (there == null || !Files.isDirectory(there) || !Files.isWritable(there)) {
+            if (nearest == null || !Files.isDirectory(nearest) || !Files.isWritable(nearest)) {
                 return List.of(new Finding(
                         Weight.FAILS,
-                        there + " cannot be written to, for the spool " + folder,
+                        nearest + " cannot be written to, for the spool " + folder,
                         "Choose another --spool"));
             }
-            long room = Files.getFileStore(there).getUsableSpace();
+            long room = Files.getFileStore(nearest).getUsableSpace();
             if (room < all) {
                 findings.add(new Finding(
                         Weight.WARNING,

@@ -6,7 +6,9 @@ import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
 import org.jspecify.annotations.Nullable;
 
-/** Decides whether a copy may resume with another selection. That cannot grow, since the target has only the keys selected so far. */
+/**
+ * Decides whether a copy may resume with another selection. A selection cannot grow, since the target has only the keys selected so far.
+ */
 public final class SelectionCheck {
 
     private SelectionCheck() {}

@@ -24,7 +24,7 @@ final class ServerInspection {
 
     private final ServerConnection server;
 
-    /** @param server of no further use after {@link #facts} */
+    /** @param server the connection, which is of no further use after {@link #facts} */
     ServerInspection(ServerConnection server) {
         this.server = server;
     }
@@ -82,30 +82,30 @@ final class ServerInspection {
         List<String> absent = new ArrayList<>();
         List<String> unknown = new ArrayList<>();
         boolean keysLacking = false;
-        boolean rehearses = user != null && !(rehearse(user, CommandWords.of("PING")) instanceof Reply.Failure);
-        if (!rehearses && !(server.askOrError("MULTI") instanceof Reply.Status)) {
+        boolean hasDryRun = user != null && !(dryRun(user, CommandWords.of("PING")) instanceof Reply.Failure);
+        if (!hasDryRun && !(server.askOrError("MULTI") instanceof Reply.Status)) {
             return new ServerFacts.Rights(user, false, List.of("multi"), List.of(), List.of());
         }
         for (CommandWords command : needed) {
             String name = command.name().toLowerCase(Locale.ROOT);
-            if (!rehearses && NOT_QUEUED.contains(name)) {
+            if (!hasDryRun && NOT_QUEUED.contains(name)) {
                 unknown.add(name);
                 continue;
             }
-            Reply reply = rehearses ? rehearse(String.valueOf(user), command) : server.askOrError(command);
+            Reply reply = hasDryRun ? dryRun(String.valueOf(user), command) : server.askOrError(command);
             if (isAboutKeys(reply)) {
                 keysLacking = true;
-            } else if (reply instanceof Reply.Failure failure && !rehearses && failure.is(ErrorCode.NOPERM)) {
+            } else if (reply instanceof Reply.Failure failure && !hasDryRun && failure.is(ErrorCode.NOPERM)) {
                 lacking.add(name);
             } else if (reply instanceof Reply.Failure failure && isAbsent(failure)) {
                 absent.add(name);
             } else if (reply instanceof Reply.Failure) {
                 unknown.add(name);
-            } else if (rehearses && !"OK".equals(reply.string())) {
+            } else if (hasDryRun && !"OK".equals(reply.string())) {
                 lacking.add(name);
             }
         }
-        if (!rehearses) {
+        if (!hasDryRun) {
             server.askOrError("DISCARD");
             unknown.removeAll(List.of("multi", "exec")); // MULTI was executed, and EXEC goes with it
         }
@@ -128,7 +128,7 @@ final class ServerInspection {
         return text.contains("not found") || text.contains("unknown command");
     }
 
-    private Reply rehearse(String user, CommandWords command) throws RetryLaterException, InterruptedException {
+    private Reply dryRun(String user, CommandWords command) throws RetryLaterException, InterruptedException {
         return server.askOrError(command.prefixedWith("ACL", "DRYRUN", user));
     }
 }

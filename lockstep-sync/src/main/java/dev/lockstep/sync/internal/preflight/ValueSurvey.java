@@ -28,25 +28,25 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
 
-/** Tries a bounded number of the source's values as the copy would, and words what it found. Confined to one thread. */
+/** Finds values of the source that the target cannot hold: converts a bounded number of them as the copy would. Confined to one thread. */
 final class ValueSurvey {
 
     /** For all nodes together. A page costs four round trips, unless its values are large. */
-    private static final int PAGES = 100;
+    private static final int MOST_PAGES = 100;
 
     /** DUMP holds up the source's clients for a time that grows with the value. */
     private static final long LARGEST_VALUE = 1 << 20;
 
-    private static final long BYTES_TOGETHER = 4 << 20;
-    private static final long BYTES = 128 << 20;
+    private static final long BATCH_BYTES = 4 << 20;
+    private static final long MOST_BYTES = 128 << 20;
     private static final int MODULE_TYPE_LENGTH = 9;
-    private static final int NAMED = 10;
+    private static final int MOST_NAMED = 10;
 
     private final RdbFormat target;
     private final Set<Loss> allowed;
     private final Selection selection;
     private final int nodes;
-    private final List<Finding> named = new ArrayList<>();
+    private final List<Finding> refusals = new ArrayList<>();
     /** For each warning, the first key that got it. */
     private final Map<String, DatabaseKey> warned = new LinkedHashMap<>();
 
@@ -54,7 +54,7 @@ final class ValueSurvey {
     private long refused;
     private long expiring;
     private long keys;
-    private long seen;
+    private long scanned;
     private long skipped;
     private boolean sampled;
     private int pagesLeft;
@@ -79,7 +79,7 @@ final class ValueSurvey {
             return List.of();
         }
         ValueSurvey survey = new ValueSurvey(target, options.losses, options.selection.atSource(), sources.size());
-        boolean looked = false;
+        boolean surveyed = false;
         int libraries = 0;
         for (NodeAddress node : sources) {
             try (ServerConnection probe = from.probe(node)) {
@@ -89,12 +89,12 @@ final class ValueSurvey {
                     libraries = Math.max(libraries, new ServerInspection(probe).libraries());
                 }
                 if (gap != null && (gap.types() || !gap.losses().isEmpty())) {
-                    survey.look(probe, gap);
-                    looked = true;
+                    survey.surveyNode(probe, gap);
+                    surveyed = true;
                 }
             }
         }
-        List<Finding> findings = new ArrayList<>(looked ? survey.findings() : List.of());
+        List<Finding> findings = new ArrayList<>(surveyed ? survey.findings() : List.of());
         if (libraries > 0) {
             findings.add(new Finding(
                     Weight.FAILS,
@@ -105,14 +105,14 @@ final class ValueSurvey {
         return findings;
     }
 
-    private void look(ServerConnection node, Gap gap) throws RetryLaterException, InterruptedException {
-        pagesLeft = Math.max(1, PAGES / nodes);
-        bytesLeft = BYTES / nodes;
+    private void surveyNode(ServerConnection node, Gap gap) throws RetryLaterException, InterruptedException {
+        pagesLeft = Math.max(1, MOST_PAGES / nodes);
+        bytesLeft = MOST_BYTES / nodes;
         try {
 
             for (Keyspace keyspace : node.keyspace()) {
                 if (selection.hasDatabase(keyspace.database())) {
-                    look(node, keyspace, gap);
+                    surveyDatabase(node, keyspace, gap);
                 }
             }
         } catch (OperatorNeededException e) {
@@ -120,7 +120,7 @@ final class ValueSurvey {
         }
     }
 
-    private void look(ServerConnection node, Keyspace keyspace, Gap gap)
+    private void surveyDatabase(ServerConnection node, Keyspace keyspace, Gap gap)
             throws RetryLaterException, InterruptedException {
         int database = keyspace.database();
         boolean hashes = keyspace.withExpiringFields() != 0 && gap.losses().contains(Loss.FIELD_EXPIRY);
@@ -132,7 +132,7 @@ final class ValueSurvey {
         }
         expiring += hashes ? Math.max(0, keyspace.withExpiringFields()) : 0;
         keys += keyspace.keys();
-        Map<String, Boolean> doubted =
+        Map<String, Boolean> mayLoseParts =
                 Map.of("string", false, "list", false, "zset", false, "hash", hashes, "set", sets, "stream", streams);
         String cursor = ScanPage.START;
         do {
@@ -142,11 +142,11 @@ final class ValueSurvey {
             }
             ScanPage page = node.scan(database, cursor);
             cursor = page.cursor();
-            seen += page.keys().size();
+            scanned += page.keys().size();
             List<byte[]> names = page.keys().stream()
                     .filter(name -> selection.takes(database, name))
                     .toList();
-            List<Reply> types = each(node, database, names, name -> CommandWords.of(ascii("TYPE"), name));
+            List<Reply> types = askForEach(node, database, names, name -> CommandWords.of(ascii("TYPE"), name));
             List<byte[]> suspects = new ArrayList<>();
             for (int i = 0; i < names.size(); i++) {
                 String type = String.valueOf(types.get(i).string());
@@ -155,7 +155,7 @@ final class ValueSurvey {
                 }
                 // The name of a module's type has nine characters. Such a value may hide its size, and is never
                 // rewritten.
-                if (doubted.getOrDefault(type, gap.types() && type.length() != MODULE_TYPE_LENGTH)) {
+                if (mayLoseParts.getOrDefault(type, gap.types() && type.length() != MODULE_TYPE_LENGTH)) {
                     suspects.add(names.get(i));
                 }
             }
@@ -165,9 +165,10 @@ final class ValueSurvey {
 
     private void trySmall(ServerConnection node, int database, List<byte[]> names)
             throws RetryLaterException, InterruptedException {
-        List<Reply> sizes = each(node, database, names, name -> CommandWords.of(ascii("MEMORY"), ascii("USAGE"), name));
+        List<Reply> sizes =
+                askForEach(node, database, names, name -> CommandWords.of(ascii("MEMORY"), ascii("USAGE"), name));
         List<byte[]> small = new ArrayList<>();
-        long together = 0;
+        long batchBytes = 0;
         for (int i = 0; i < names.size(); i++) {
             long size = sizes.get(i).number(0);
             if (size > Math.min(LARGEST_VALUE, bytesLeft)) {
@@ -176,11 +177,11 @@ final class ValueSurvey {
             }
             small.add(names.get(i));
             bytesLeft -= size;
-            together += size;
-            if (together >= BYTES_TOGETHER) {
+            batchBytes += size;
+            if (batchBytes >= BATCH_BYTES) {
                 convert(node, database, small);
                 small.clear();
-                together = 0;
+                batchBytes = 0;
             }
         }
         convert(node, database, small);
@@ -188,7 +189,7 @@ final class ValueSurvey {
 
     private void convert(ServerConnection node, int database, List<byte[]> names)
             throws RetryLaterException, InterruptedException {
-        List<Reply> payloads = each(node, database, names, name -> CommandWords.of(ascii("DUMP"), name));
+        List<Reply> payloads = askForEach(node, database, names, name -> CommandWords.of(ascii("DUMP"), name));
         for (int i = 0; i < names.size(); i++) {
             byte[] payload = payloads.get(i).bytes();
             DatabaseKey key = DatabaseKey.of(database, names.get(i));
@@ -204,7 +205,7 @@ final class ValueSurvey {
         }
     }
 
-    /** It needs no DUMP, so the value may have any size. */
+    /** Checks a key by its type alone. That needs no DUMP, so the value may have any size. */
     private boolean passesByType(DatabaseKey key, String type) {
         try {
             Conversion.requireType(type, target);
@@ -216,14 +217,14 @@ final class ValueSurvey {
     }
 
     private void refuse(DatabaseKey key, OperatorNeededException e) {
-        if (refused++ < NAMED) {
+        if (refused++ < MOST_NAMED) {
             String why = String.valueOf(e.getMessage()).replaceFirst("\\.$", "");
-            named.add(new Finding(Weight.FAILS, "The " + key + " cannot be copied: " + why, ""));
+            refusals.add(new Finding(Weight.FAILS, "The " + key + " cannot be copied: " + why, ""));
         }
     }
 
     /** One command for each key, in a pipeline. */
-    private static List<Reply> each(
+    private static List<Reply> askForEach(
             ServerConnection node, int database, List<byte[]> names, Function<byte[], CommandWords> command)
             throws RetryLaterException, InterruptedException {
         return names.isEmpty()
@@ -232,9 +233,9 @@ final class ValueSurvey {
     }
 
     private List<Finding> findings() {
-        List<Finding> findings = new ArrayList<>(named);
-        if (refused > NAMED) {
-            findings.add(new Finding(Weight.FAILS, (refused - NAMED) + " more keys cannot be copied", ""));
+        List<Finding> findings = new ArrayList<>(refusals);
+        if (refused > MOST_NAMED) {
+            findings.add(new Finding(Weight.FAILS, (refused - MOST_NAMED) + " more keys cannot be copied", ""));
         }
         warned.forEach((warning, key) ->
                 findings.add(new Finding(Weight.WARNING, warning + ". One of them is the " + key, "")));
@@ -248,8 +249,8 @@ final class ValueSurvey {
         if (sampled || skipped > 0) {
             findings.add(new Finding(
                     Weight.WARNING,
-                    "sync only sampled the values: it went over " + seen + " of " + keys + " keys, and left " + skipped
-                            + " of these unread for their size",
+                    "sync only sampled the values: it went over " + scanned + " of " + keys + " keys, and left "
+                            + skipped + " of these unread for their size",
                     "The copy itself checks every value of the snapshot before it writes one"));
         }
         if ((sampled || skipped > 0 || !unchecked.isEmpty()) && expiring > 0 && !allowed.contains(Loss.FIELD_EXPIRY)) {

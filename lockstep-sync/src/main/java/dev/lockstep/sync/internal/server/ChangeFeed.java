@@ -13,10 +13,10 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One connection on which a node tells which of its keys have changed. It never reconnects, and it never stops reading, because
- * unread news would fill the server's memory. Thread-safe.
+ * One connection on which a node reports which of its keys have changed. It never reconnects, and it never stops reading, because unread
+ * reports would fill the server's memory. Thread-safe.
  *
- * <p>Tracking does not tell the database of a key, nor {@code SWAPDB}, nor changes to the groups of a stream.
+ * <p>Tracking does not report the database of a key, nor {@code SWAPDB}, nor changes to the groups of a stream.
  */
 public final class ChangeFeed implements AutoCloseable {
 
@@ -25,13 +25,13 @@ public final class ChangeFeed implements AutoCloseable {
     private static final Pattern CHANNEL = Pattern.compile(EVENTS + "(\\d{1,9})__:");
     private static final CommandWords PING = CommandWords.of("PING");
 
-    /** Receives the news on the connection's event loop, which must not be blocked. */
+    /** Receives the reports on the connection's event loop, which must not be blocked. */
     public interface Listener {
 
         /** A key of this name has changed, in any database. */
         void key(byte[] key);
 
-        /** This key has changed. Only keyspace events tell the database. */
+        /** This key has changed. Only keyspace events name the database. */
         default void key(int database, byte[] key) {
             key(key);
         }
@@ -39,13 +39,13 @@ public final class ChangeFeed implements AutoCloseable {
         /** Any key may have changed: a database was emptied. */
         void everything();
 
-        /** No more news will come. Called once, and not for a feed that was closed or never began. */
+        /** No more reports will come. Called once, and not for a feed that was closed or never began. */
         void broken(String why);
     }
 
     private final ServerLink link;
     private final Listener listener;
-    private volatile boolean wanted;
+    private volatile boolean reportsLoss;
 
     // Confined to the event loop.
     private final ReplyDecoder decoder = new ReplyDecoder(MAX_KEY, true);
@@ -59,7 +59,7 @@ public final class ChangeFeed implements AutoCloseable {
     }
 
     /**
-     * Begins a feed by {@code CLIENT TRACKING ON BCAST}. It tells of every change that the node makes after this returns.
+     * Begins a feed by {@code CLIENT TRACKING ON BCAST}. It reports every change that the node makes after this returns.
      *
      * @throws OperatorNeededException with the server's answer, if it refuses RESP3 or tracking
      * @throws RetryLaterException if the server does not answer, or refuses for a reason that may pass
@@ -70,8 +70,8 @@ public final class ChangeFeed implements AutoCloseable {
     }
 
     /**
-     * Begins a feed by keyspace events. It tells only what the node's {@code notify-keyspace-events} asks for, which may be nothing,
-     * and never of a flush.
+     * Begins a feed by keyspace events. It reports only what the node's {@code notify-keyspace-events} asks for, which may be nothing,
+     * and never a flush.
      *
      * @throws OperatorNeededException with the server's answer, if it refuses the subscription
      * @throws RetryLaterException if the server does not answer, or refuses for a reason that may pass
@@ -99,8 +99,8 @@ public final class ChangeFeed implements AutoCloseable {
                     throw failure.retryOrStop(node + " answered " + text + " with: " + failure.text(), "");
                 }
             }
-            feed.wanted = true;
-            // A loss before this line was told to nobody.
+            feed.reportsLoss = true;
+            // The listener has not heard of a loss before this line.
             if (link.isLost()) {
                 throw new RetryLaterException(node + " closed the connection on which it was to tell of changes");
             }
@@ -114,11 +114,12 @@ public final class ChangeFeed implements AutoCloseable {
     }
 
     /**
-     * Completes, on the event loop, when the listener has been told of every change that the node made before this call. Fails if the
+     * Completes, on the event loop, when the listener has received every change that the node made before this call. Fails if the
      * feed breaks or is closed first. It has no time limit.
      */
     public CompletableFuture<Void> fence() {
-        // A server sends its news at the end of a turn of its event loop, behind the answer to a PING of the same turn.
+        // A server sends its reports at the end of a turn of its event loop, after its reply to a PING of that turn. So
+        // it takes a second PING.
         return ping().thenCompose(first -> ping());
     }
 
@@ -186,7 +187,7 @@ public final class ChangeFeed implements AutoCloseable {
 
     private void gone(String why) {
         lost = why;
-        if (wanted) {
+        if (reportsLoss) {
             listener.broken(why);
         }
         CompletableFuture<Reply> reply;
@@ -201,7 +202,7 @@ public final class ChangeFeed implements AutoCloseable {
 
     @Override
     public void close() {
-        wanted = false;
+        reportsLoss = false;
         link.close();
     }
 }

@@ -23,7 +23,7 @@ public enum ExpiryTimes {
         this.command = command;
     }
 
-    /** The way of a server with this version. */
+    /** How a server of this version is asked. */
     public static ExpiryTimes of(ServerVersion version) {
         return version.isRedisBefore(7, 0) ? LEFT : ABSOLUTE;
     }
@@ -43,16 +43,16 @@ public enum ExpiryTimes {
 
     /** The reply to TIME in milliseconds. */
     public static long millis(Reply time) {
-        List<Reply> told = time.elements();
-        return told.size() < 2
+        List<Reply> parts = time.elements();
+        return parts.size() < 2
                 ? 0
-                : Long.parseLong(String.valueOf(told.get(0).string())) * 1_000
-                        + Long.parseLong(String.valueOf(told.get(1).string())) / 1_000;
+                : Long.parseLong(String.valueOf(parts.get(0).string())) * 1_000
+                        + Long.parseLong(String.valueOf(parts.get(1).string())) / 1_000;
     }
 
     /** Milliseconds since 1970; -1 for a key that does not expire, -2 for none. */
     public long of(Reply reply, long clock) {
-        long told = reply.number(-2);
-        return told < 0 || this == ABSOLUTE ? told : clock + told;
+        long millis = reply.number(-2);
+        return millis < 0 || this == ABSOLUTE ? millis : clock + millis;
     }
 }

@@ -15,12 +15,12 @@ final class ReplyDecoder {
     /* The decoder keeps its state between calls, and never reads a byte twice. It does not allocate by an announced length: the
      * buffer of a long string doubles as it fills, and an array grows element by element. */
 
-    /** A server that does not know a command repeats its words, values among them. */
-    private static final Pattern WORDS_OF_A_COMMAND = Pattern.compile(",? with args beginning with:.*", Pattern.DOTALL);
+    /** A server repeats the arguments of a command that it does not know. They may hold secret values, so they are cut off. */
+    private static final Pattern ECHOED_ARGUMENTS = Pattern.compile(",? with args beginning with:.*", Pattern.DOTALL);
 
     private static final int MAX_LINE = 64 << 10;
     private static final int MAX_DEPTH = 32;
-    private static final int FIRST_ROOM = 16 << 10;
+    private static final int FIRST_BUFFER_BYTES = 16 << 10;
 
     private final int maxBulk;
     private final boolean resp3;
@@ -32,14 +32,14 @@ final class ReplyDecoder {
 
     private int bulkLength;
     private int bulkFilled;
-    private final ArrayDeque<Open> open = new ArrayDeque<>();
+    private final ArrayDeque<OpenArray> open = new ArrayDeque<>();
 
     /** An array whose elements are being received. */
-    private static final class Open {
+    private static final class OpenArray {
         final List<Reply> elements;
         int missing;
 
-        Open(int count) {
+        OpenArray(int count) {
             elements = new ArrayList<>(Math.min(count, 1024));
             missing = count;
         }
@@ -66,7 +66,7 @@ final class ReplyDecoder {
         while (in.isReadable()) {
             Reply reply = bulk != null ? bulk(in) : line(in);
             if (reply != null) {
-                reply = place(reply);
+                reply = addToOpenArrays(reply);
             }
             if (reply != null) {
                 return reply;
@@ -76,10 +76,10 @@ final class ReplyDecoder {
     }
 
     /** Adds a reply to the open array. Returns the outermost reply if that is now complete, else null. */
-    private @Nullable Reply place(Reply reply) {
+    private @Nullable Reply addToOpenArrays(Reply reply) {
         Reply complete = reply;
         while (!open.isEmpty()) {
-            Open array = open.getLast();
+            OpenArray array = open.getLast();
             array.elements.add(complete);
             if (--array.missing > 0) {
                 return null;
@@ -91,26 +91,26 @@ final class ReplyDecoder {
     }
 
     private @Nullable Reply bulk(ByteBuf in) {
-        byte[] room = bulk;
-        if (room == null) {
+        byte[] buffer = bulk;
+        if (buffer == null) {
             throw new IllegalStateException();
         }
         int wanted = Math.min(in.readableBytes(), bulkLength + 2 - bulkFilled);
-        if (bulkFilled + wanted > room.length) {
-            long doubled = Math.max(2L * room.length, bulkFilled + (long) wanted);
-            room = Arrays.copyOf(room, (int) Math.min(doubled, bulkLength + 2L));
-            bulk = room;
+        if (bulkFilled + wanted > buffer.length) {
+            long doubled = Math.max(2L * buffer.length, bulkFilled + (long) wanted);
+            buffer = Arrays.copyOf(buffer, (int) Math.min(doubled, bulkLength + 2L));
+            bulk = buffer;
         }
-        in.readBytes(room, bulkFilled, wanted);
+        in.readBytes(buffer, bulkFilled, wanted);
         bulkFilled += wanted;
         if (bulkFilled < bulkLength + 2) {
             return null;
         }
-        if (room[bulkLength] != '\r' || room[bulkLength + 1] != '\n') {
+        if (buffer[bulkLength] != '\r' || buffer[bulkLength + 1] != '\n') {
             throw malformed("a string that does not end after the " + bulkLength + " bytes that were announced");
         }
         bulk = null;
-        return new Reply.Bulk(Arrays.copyOf(room, bulkLength));
+        return new Reply.Bulk(Arrays.copyOf(buffer, bulkLength));
     }
 
     private @Nullable Reply line(ByteBuf in) {
@@ -132,23 +132,23 @@ final class ReplyDecoder {
         if (length < 3 || line[length - 2] != '\r') {
             throw malformed("a line of " + length + " bytes that does not end with a carriage return and a line feed");
         }
-        return meaning(length - 2);
+        return parseLine(length - 2);
     }
 
-    private @Nullable Reply meaning(int end) {
+    private @Nullable Reply parseLine(int end) {
         if (resp3 && line[0] == '_') {
             return Reply.NIL;
         }
         boolean map = resp3 && line[0] == '%';
         switch (map || (resp3 && line[0] == '>') ? '*' : line[0]) {
             case '+' -> {
-                if (says("+OK", end)) {
+                if (lineIs("+OK", end)) {
                     return Reply.OK;
                 }
-                return says("+QUEUED", end) ? Reply.QUEUED : new Reply.Status(text(end));
+                return lineIs("+QUEUED", end) ? Reply.QUEUED : new Reply.Status(text(end));
             }
             case '-' -> {
-                return new Reply.Failure(WORDS_OF_A_COMMAND.matcher(text(end)).replaceFirst(""));
+                return new Reply.Failure(ECHOED_ARGUMENTS.matcher(text(end)).replaceFirst(""));
             }
             case ':' -> {
                 return Reply.Count.of(number(end));
@@ -158,7 +158,7 @@ final class ReplyDecoder {
                 if (length < 0) {
                     return Reply.NIL;
                 }
-                bulk = new byte[Math.min(length + 2, FIRST_ROOM)];
+                bulk = new byte[Math.min(length + 2, FIRST_BUFFER_BYTES)];
                 bulkLength = length;
                 bulkFilled = 0;
                 return null;
@@ -173,14 +173,14 @@ final class ReplyDecoder {
                 if (open.size() == MAX_DEPTH) {
                     throw malformed("arrays within arrays, more than " + MAX_DEPTH + " deep");
                 }
-                open.addLast(new Open(count));
+                open.addLast(new OpenArray(count));
                 return null;
             }
             default -> throw malformed(String.format("a reply that begins with the byte 0x%02x", line[0]));
         }
     }
 
-    private boolean says(String text, int end) {
+    private boolean lineIs(String text, int end) {
         if (end != text.length()) {
             return false;
         }

@@ -26,7 +26,7 @@ public final class ServerAccess implements AutoCloseable {
     /** What {@code CLIENT LIST} shows for a connection that only asks questions. */
     public static final String PROBE = "lockstep-preflight";
 
-    /** What it shows for one that reads values of a source. */
+    /** What {@code CLIENT LIST} shows for a connection that reads values of a source. */
     public static final String READER = "lockstep-source-reader";
 
     /** What a caller wants to know from one server. */
@@ -71,7 +71,7 @@ public final class ServerAccess implements AutoCloseable {
         });
     }
 
-    /** This access with the credentials, TLS settings and timeouts of another URI. It ends with this one. */
+    /** This access with the credentials, TLS settings and timeouts of another URI. It works until this one is closed. */
     public ServerAccess loggingInAs(Deployment other) {
         return new ServerAccess(other, watcher, loop, () -> {});
     }
@@ -179,7 +179,7 @@ public final class ServerAccess implements AutoCloseable {
         }
     }
 
-    /** With {@link #loop}, for a caller that lives on the event loop and reconnects there. */
+    /** For a caller that runs on the {@link #loop}, and reconnects there by itself. */
     public ServerLinkOpener opener() {
         return new ServerLinkOpener(deployment);
     }

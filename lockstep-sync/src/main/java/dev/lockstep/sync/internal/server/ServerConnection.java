@@ -129,7 +129,7 @@ public final class ServerConnection implements AutoCloseable {
             first.forEach(command -> command.writeTo(out));
             link.send(out, first.size(), replies::add);
         }
-        // Only a call learns of the loss of the connection.
+        // Only call() fails when the connection is lost; send() would stay silent.
         return link.call(commands.get(first.size())).thenApply(last -> {
             replies.add(last);
             return replies;
@@ -142,7 +142,7 @@ public final class ServerConnection implements AutoCloseable {
      */
     public List<Reply> awaitAll(CompletableFuture<List<Reply>> replies)
             throws RetryLaterException, InterruptedException {
-        for (int still = 0; still < CHECKS; still = link.hasMoved() ? 0 : still + 1) {
+        for (int idleChecks = 0; idleChecks < CHECKS; idleChecks = link.hasMoved() ? 0 : idleChecks + 1) {
             try {
                 return replies.get(timeout.toNanos() / CHECKS, TimeUnit.NANOSECONDS);
             } catch (TimeoutException e) {
@@ -196,7 +196,7 @@ public final class ServerConnection implements AutoCloseable {
         return replies;
     }
 
-    /** Selects a database until {@link #leave}. */
+    /** Selects a database until {@link #leave}. If an exception comes in between, close the connection or call that too. */
     public void enter(int database) throws RetryLaterException, InterruptedException {
         if (database != 0) {
             ask(CommandWords.select(database));

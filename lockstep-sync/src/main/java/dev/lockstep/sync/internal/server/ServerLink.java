@@ -38,7 +38,7 @@ public final class ServerLink {
     /** How long a string in a reply may be. Replies are small, except DUMP and values that a comparison reads. */
     private static final int MAX_BULK = 1 << 30;
 
-    /** A longer write goes in pieces, because only the end of each shows that it makes progress. */
+    /** A longer write goes in pieces, because Netty reports progress only when a piece has left. */
     private static final int PIECE = 256 << 10;
 
     /** Receives the events of a connection, on its event loop. */
@@ -62,15 +62,15 @@ public final class ServerLink {
     /** The futures of {@link #call} that wait for their replies. */
     private final ArrayDeque<CompletableFuture<Reply>> pending = new ArrayDeque<>();
 
-    private @Nullable Runnable ready;
+    private @Nullable Runnable onReady;
     private @Nullable Consumer<ByteBuf> raw;
-    private @Nullable String trouble;
+    private @Nullable String closeReason;
     private boolean wasUsed;
     private boolean endsWithinRequest;
     private boolean isInTransaction;
 
     private volatile boolean lost;
-    private final AtomicBoolean moved = new AtomicBoolean();
+    private final AtomicBoolean bytesMoved = new AtomicBoolean();
 
     /** Outstanding replies, and their receiver. */
     private static final class Expected {
@@ -117,7 +117,7 @@ public final class ServerLink {
 
     /** Whether bytes have arrived, or a piece of a long write has left, since the last call. */
     boolean hasMoved() {
-        return moved.getAndSet(false);
+        return bytesMoved.getAndSet(false);
     }
 
     /** A buffer to write requests into, for {@link #send}. */
@@ -160,8 +160,8 @@ public final class ServerLink {
     /** From now on it sends PING when it is idle, so that a server's {@code timeout} does not close it. */
     public void keepAlive() {
         run(() -> {
-            Future<?> looks = loop.scheduleWithFixedDelay(this::pingIfIdle, 1, 1, TimeUnit.SECONDS);
-            channel.closeFuture().addListener(closed -> looks.cancel(false));
+            Future<?> pings = loop.scheduleWithFixedDelay(this::pingIfIdle, 1, 1, TimeUnit.SECONDS);
+            channel.closeFuture().addListener(closed -> pings.cancel(false));
         });
     }
 
@@ -238,26 +238,26 @@ public final class ServerLink {
             expected.add(replies);
         }
         while (requests.readableBytes() > PIECE) {
-            channel.write(requests.readRetainedSlice(PIECE)).addListener(left -> moved.set(true));
+            channel.write(requests.readRetainedSlice(PIECE)).addListener(left -> bytesMoved.set(true));
         }
         channel.writeAndFlush(requests);
     }
 
     /** Runs {@code then} once the connection and its TLS handshake are complete. Must be called before that. */
     void whenReady(Runnable then) {
-        ready = then;
+        onReady = then;
     }
 
-    private void ready() {
-        Runnable then = ready;
-        ready = null;
+    private void runOnReady() {
+        Runnable then = onReady;
+        onReady = null;
         if (then != null) {
             then.run();
         }
     }
 
-    private void arrived(ByteBuf bytes) {
-        moved.set(true);
+    private void received(ByteBuf bytes) {
+        bytesMoved.set(true);
         try {
             while (bytes.isReadable() && !lost) {
                 if (raw != null) {
@@ -296,13 +296,13 @@ public final class ServerLink {
 
     /** Closes the connection, and keeps the reason for the listener. */
     void broken(String why) {
-        if (trouble == null) {
-            trouble = why;
+        if (closeReason == null) {
+            closeReason = why;
         }
         channel.close();
     }
 
-    private void gone() {
+    private void closed() {
         if (lost) {
             return;
         }
@@ -316,7 +316,7 @@ public final class ServerLink {
     }
 
     private String reason() {
-        return trouble == null ? "the connection was closed" : trouble;
+        return closeReason == null ? "the connection was closed" : closeReason;
     }
 
     private OperatorNeededException unanswered() {
@@ -332,7 +332,7 @@ public final class ServerLink {
         @Override
         public void channelActive(ChannelHandlerContext context) {
             if (context.pipeline().get(SslHandler.class) == null) {
-                ready();
+                runOnReady();
             }
         }
 
@@ -340,7 +340,7 @@ public final class ServerLink {
         public void userEventTriggered(ChannelHandlerContext context, Object event) {
             if (event instanceof SslHandshakeCompletionEvent handshake) {
                 if (handshake.isSuccess()) {
-                    ready();
+                    runOnReady();
                 } else {
                     broken("TLS failed: " + RetryLaterException.causes(handshake.cause()));
                 }
@@ -350,7 +350,7 @@ public final class ServerLink {
         @Override
         public void channelRead(ChannelHandlerContext context, Object message) {
             try {
-                arrived((ByteBuf) message);
+                received((ByteBuf) message);
             } finally {
                 ReferenceCountUtil.release(message);
             }
@@ -370,7 +370,7 @@ public final class ServerLink {
 
         @Override
         public void channelInactive(ChannelHandlerContext context) {
-            gone();
+            closed();
         }
     }
 }

@@ -104,8 +104,9 @@ public final class ServerLinkOpener {
                         }
                         ServerLink link = new ServerLink(channel, node, attempt);
                         channel.pipeline().addLast(link.handler());
-                        channel.eventLoop().schedule(() -> attempt.late(link, millis), millis, TimeUnit.MILLISECONDS);
-                        link.whenReady(() -> greet(link, name, attempt));
+                        channel.eventLoop()
+                                .schedule(() -> attempt.timeOut(link, millis), millis, TimeUnit.MILLISECONDS);
+                        link.whenReady(() -> logIn(link, name, attempt));
                     }
                 })
                 .connect(node.host(), node.port())
@@ -119,17 +120,17 @@ public final class ServerLinkOpener {
     }
 
     /** Logs in once the deployment's provider has supplied the credentials, which it may do on any thread. */
-    private void greet(ServerLink link, String name, Attempt attempt) {
-        var unused = deployment.resolveCredentials().whenComplete((told, failure) -> {
+    private void logIn(ServerLink link, String name, Attempt attempt) {
+        var unused = deployment.resolveCredentials().whenComplete((credentials, failure) -> {
             if (failure != null) {
                 attempt.refused(link, RetryLaterException.causes(failure));
             } else {
-                link.run(() -> greet(link, name, attempt, told));
+                link.run(() -> logIn(link, name, attempt, credentials));
             }
         });
     }
 
-    private static void greet(ServerLink link, String name, Attempt attempt, RedisCredentials credentials) {
+    private static void logIn(ServerLink link, String name, Attempt attempt, RedisCredentials credentials) {
         if (credentials.hasPassword()) {
             String user = credentials.hasUsername() ? credentials.getUsername() : "default";
             link.ask(CommandWords.of("AUTH", user, String.valueOf(credentials.getPassword())), reply -> {
@@ -143,7 +144,7 @@ public final class ServerLinkOpener {
             if (reply instanceof Reply.Failure failure && failure.is(ErrorCode.NOAUTH)) {
                 attempt.refused(link, "it asks for a password, and none is given", failure);
             } else {
-                attempt.made(link);
+                attempt.succeed(link);
             }
         };
         link.ask(CommandWords.of("CLIENT", "SETNAME", name), named);
@@ -160,13 +161,13 @@ public final class ServerLinkOpener {
             this.next = next;
         }
 
-        void made(ServerLink link) {
+        void succeed(ServerLink link) {
             if (!result.complete(link)) {
                 link.close();
             }
         }
 
-        void late(ServerLink link, long millis) {
+        void timeOut(ServerLink link, long millis) {
             if (!result.isDone()) {
                 refused(link, "no answer within " + millis + " ms (connectTimeout)");
             }

@@ -11,7 +11,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Reads from the topology of a shard what the jobs of sync need to know of it. Pure functions. */
+/** Reads facts about a shard from its topology. Pure functions. */
 public final class Shards {
 
     private Shards() {}

@@ -84,7 +84,7 @@ public record SlotView(
 
     /** Whether it has given a slot to that node, and will not write to it again. */
     public boolean hasGiven(int slot, String to) {
-        BitSet its = others.get(to);
-        return !owned.get(slot) && !leaving.containsKey(slot) && its != null && its.get(slot);
+        BitSet theirSlots = others.get(to);
+        return !owned.get(slot) && !leaving.containsKey(slot) && theirSlots != null && theirSlots.get(slot);
     }
 }

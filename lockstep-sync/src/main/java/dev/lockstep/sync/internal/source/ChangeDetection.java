@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * How a copy key by key learns which keys have changed.
  *
- * @param certain whether the servers are known to tell of all changes; if not, a round has to show it
+ * @param certain whether the servers are known to report all changes; if not, a round has to show it
  * @param why the servers' answers that ruled out the better kinds; empty for tracking
  */
 public record ChangeDetection(Kind kind, boolean certain, String why) {
@@ -29,7 +29,7 @@ public record ChangeDetection(Kind kind, boolean certain, String why) {
     private static final String SETTING = "notify-keyspace-events";
     public static final CommandWords GET_SETTING = CommandWords.of("CONFIG", "GET", SETTING);
 
-    private static final ChangeFeed.Listener DEAF = new ChangeFeed.Listener() {
+    private static final ChangeFeed.Listener IGNORE = new ChangeFeed.Listener() {
         @Override
         public void key(byte[] key) {}
 
@@ -46,7 +46,7 @@ public record ChangeDetection(Kind kind, boolean certain, String why) {
         String noTracking;
         try {
             for (NodeAddress node : primaries) {
-                ChangeFeed.tracking(source, node, DEAF).close();
+                ChangeFeed.tracking(source, node, IGNORE).close();
             }
             return new ChangeDetection(Kind.TRACKING, true, "");
         } catch (OperatorNeededException e) {
@@ -64,7 +64,7 @@ public record ChangeDetection(Kind kind, boolean certain, String why) {
                                     + "', and would have to hold E and A");
                 }
                 certain &= flags != null;
-                ChangeFeed.events(source, node, DEAF).close();
+                ChangeFeed.events(source, node, IGNORE).close();
             } catch (OperatorNeededException e) {
                 return new ChangeDetection(Kind.NONE, false, noTracking + "; " + e.getMessage());
             }

@@ -32,16 +32,16 @@ public final class KeyConflicts {
         if (selection.map().isNone()) {
             return null;
         }
-        List<Integer> left = new ArrayList<>(node.keyspace().stream()
+        List<Integer> unscanned = new ArrayList<>(node.keyspace().stream()
                 .sorted(Comparator.comparingLong(Keyspace::keys)) // so the largest of merged databases needs no scan
                 .map(Keyspace::database)
                 .filter(selection::hasSourceDatabase)
                 .toList());
         Set<String> found = new LinkedHashSet<>();
-        while (!left.isEmpty()) {
-            int database = left.remove(0);
+        while (!unscanned.isEmpty()) {
+            int database = unscanned.remove(0);
             List<Integer> merged = selection.mergedWith(database).stream()
-                    .filter(left::contains)
+                    .filter(unscanned::contains)
                     .toList();
             if (!merged.isEmpty() || selection.map().mayConflict()) {
                 scan(node, database, merged, selection, found);
@@ -75,20 +75,20 @@ public final class KeyConflicts {
         } while (!cursor.equals(ScanPage.START) && found.size() <= MOST_NAMED);
     }
 
-    /** Those of the keys that a database has. */
+    /** Those of these keys that exist in a database. */
     public static List<byte[]> existing(ServerConnection node, int database, List<byte[]> keys)
             throws RetryLaterException, InterruptedException {
         List<byte[]> existing = new ArrayList<>();
         if (!keys.isEmpty()) {
             // A server of a cluster answers with a redirection if it has given the key's slot away.
-            List<Reply> told = node.askIn(
+            List<Reply> replies = node.askIn(
                     database,
                     keys.stream()
                             .map(key -> CommandWords.of(ascii("EXISTS"), key))
                             .toList(),
                     error -> error.code().isRedirect());
             for (int i = 0; i < keys.size(); i++) {
-                if (told.get(i).number(0) > 0) {
+                if (replies.get(i).number(0) > 0) {
                     existing.add(keys.get(i));
                 }
             }

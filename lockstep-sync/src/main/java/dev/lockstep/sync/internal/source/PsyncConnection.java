@@ -42,7 +42,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
      * sentinels. Elsewhere it announces none, because some clients fail to parse such a port in INFO. */
 
     /** In a failover, the promoted replica seems to have left its shard until the others learn of it. */
-    private static final int MOST_BEATS_OUTSIDE = 15;
+    private static final int MOST_TICKS_DETACHED = 15;
 
     /** After so many silent ticks a node counts as dead if it answers no other connection either. */
     private static final int FEW_SILENT_TICKS = 2;
@@ -53,9 +53,9 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
 
     /** The source that opened the connection. */
     interface Owner {
-        boolean has(PsyncConnection connection);
+        boolean isCurrent(PsyncConnection connection);
 
-        void is(SourceState state);
+        void setState(SourceState state);
 
         /** Whether a node answers other connections; must not block. */
         boolean answersOthers(NodeAddress node);
@@ -63,8 +63,8 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         /** As {@link PsyncSource.Nodes#hasLeft}. */
         boolean hasLeft(NodeAddress node);
 
-        /** The connection works, so the next attempt need not wait. */
-        void works();
+        /** The connection works, so the next attempt need not wait long. */
+        void resetBackoff();
 
         /** The node did not accept the connection; another attempt may follow. */
         void refused(String why);
@@ -73,7 +73,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         void lost(String why);
 
         /** Ends the connection, and receives nothing for a while. */
-        void rest(String why, boolean full);
+        void pause(String why, boolean full);
 
         /** Ends the connection for good. */
         void stop(String why);
@@ -92,7 +92,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
     private boolean streaming;
     private boolean hasReceived;
     private int silentTicks;
-    private int beatsOutside;
+    private int ticksDetached;
     private boolean saveFailed;
     private @Nullable ReplicationInfo server;
 
@@ -112,45 +112,45 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
     }
 
     private boolean isOver() {
-        return !owner.has(this);
+        return !owner.isCurrent(this);
     }
 
-    void opened(ServerLink made) {
-        link = made;
+    void opened(ServerLink opened) {
+        link = opened;
         if (isOver()) {
-            made.close();
+            opened.close();
             return;
         }
         tick();
         ask(CommandWords.of("PING"), () -> {
             if (settings.hideFromSentinel()) {
-                ask(CommandWords.of("REPLCONF", "listening-port", NO_PORT), this::capabilities);
+                ask(CommandWords.of("REPLCONF", "listening-port", NO_PORT), this::beginHandshake);
             } else {
-                capabilities();
+                beginHandshake();
             }
         });
     }
 
     /** See {@link ReplicaHandshake} for why it depends on the server. */
-    private void capabilities() {
+    private void beginHandshake() {
         link().ask(CommandWords.of("INFO"), reply -> {
             InfoText info = reply.info();
             saveFailed = "err".equals(info.field("rdb_last_bgsave_status"));
-            greet(ReplicaHandshake.of(info));
+            sendHandshake(ReplicaHandshake.of(info));
         });
     }
 
-    private void greet(List<CommandWords> words) {
+    private void sendHandshake(List<CommandWords> commands) {
         if (isOver()) {
             return;
         }
-        if (words.isEmpty()) {
+        if (commands.isEmpty()) {
             link().ask(CommandWords.of("INFO", "replication"), reply -> {
                 server = reply.replication();
                 psync();
             });
         } else {
-            ask(words.get(0), () -> greet(words.subList(1, words.size())));
+            ask(commands.get(0), () -> sendHandshake(commands.subList(1, commands.size())));
         }
     }
 
@@ -166,11 +166,11 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
     }
 
     private ServerLink link() {
-        ServerLink made = link;
-        if (made == null) {
+        ServerLink opened = link;
+        if (opened == null) {
             throw new IllegalStateException("Not connected");
         }
-        return made;
+        return opened;
     }
 
     private void psync() {
@@ -201,7 +201,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
             if (copying) {
                 owner.stop("The full copy from " + node + " was given up: " + why);
             } else {
-                owner.rest("Nothing is received from " + node + ": " + why, full);
+                owner.pause("Nothing is received from " + node + ": " + why, full);
             }
         }
     }
@@ -215,16 +215,16 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         copying = true;
         Generation begun = spool.beginCopy(history, offset);
         generation = begun;
-        owner.is(new SourceState.Copying(node, begun));
+        owner.setState(new SourceState.Copying(node, begun));
         listener.copyBegan(begun, before, node, why);
     }
 
     private Generation generation() {
-        Generation present = generation;
-        if (present == null) {
+        Generation current = generation;
+        if (current == null) {
             throw new OperatorNeededException(node + " answered +CONTINUE where nothing was to be continued");
         }
-        return present;
+        return current;
     }
 
     private SnapshotFile snapshot() {
@@ -249,15 +249,15 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
 
     @Override
     public void snapshotEnds() {
-        Generation present = generation();
-        present.snapshotComplete();
-        stream(present, present.end());
-        listener.snapshotArrived(present);
+        Generation current = generation();
+        current.snapshotComplete();
+        stream(current, current.end());
+        listener.snapshotArrived(current);
     }
 
     @Override
     public void continued(String history) throws IOException {
-        Generation present = generation();
+        Generation current = generation();
         if (server != null
                 && !history.isEmpty()
                 && !history.equals(server.position().history())) {
@@ -265,47 +265,47 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
             return;
         }
         if (!history.isEmpty()) {
-            present.continuedAs(history);
+            current.continuedAs(history);
         }
-        stream(present, server == null ? present.end() : server.position().offset());
-        listener.continued(present, node);
+        stream(current, server == null ? current.end() : server.position().offset());
+        listener.continued(current, node);
     }
 
     /** @param written how much of the stream the server had written before this connection was made */
-    private void stream(Generation present, long written) {
-        present.arrivals()
-                .connected(present.end(), written, settings.wallClock().getAsLong());
+    private void stream(Generation current, long written) {
+        current.arrivals()
+                .connected(current.end(), written, settings.wallClock().getAsLong());
         copying = false;
         streaming = true;
-        owner.is(new SourceState.Streaming(node, present));
-        beginStream(FIRST_ACKNOWLEDGEMENTS);
+        owner.setState(new SourceState.Streaming(node, current));
+        acknowledgeRepeatedly(FIRST_ACKNOWLEDGEMENTS);
     }
 
     /**
      * After a snapshot of unknown length the server holds back the stream until the first ACK. It ignores an ACK that arrives
      * before it has noticed the end of its child process.
      */
-    private void beginStream(int times) {
+    private void acknowledgeRepeatedly(int times) {
         if (isOver() || times == 0) {
             return;
         }
         acknowledge(generation());
-        loop.schedule(() -> beginStream(times - 1), FIRST_ACKNOWLEDGEMENT_MILLIS, TimeUnit.MILLISECONDS);
+        loop.schedule(() -> acknowledgeRepeatedly(times - 1), FIRST_ACKNOWLEDGEMENT_MILLIS, TimeUnit.MILLISECONDS);
     }
 
-    private void acknowledge(Generation present) {
-        boolean ofReplica = server != null && server.role() == Role.REPLICA;
-        String held = ofReplica ? Long.toString(present.end()) : "0";
+    private void acknowledge(Generation current) {
+        boolean isReplica = server != null && server.role() == Role.REPLICA;
+        String offset = isReplica ? Long.toString(current.end()) : "0";
         ByteBuf request = link().buffer(64);
-        CommandWords.of("REPLCONF", "ACK", held).writeTo(request);
+        CommandWords.of("REPLCONF", "ACK", offset).writeTo(request);
         link().send(request, 0, reply -> {});
     }
 
     @Override
     public void stream(ByteBuf bytes) throws IOException {
-        Generation present = generation();
-        present.append(bytes);
-        present.arrivals().arrived(present.end(), settings.wallClock().getAsLong());
+        Generation current = generation();
+        current.append(bytes);
+        current.arrivals().arrived(current.end(), settings.wallClock().getAsLong());
     }
 
     private void tick() {
@@ -318,13 +318,13 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
             return;
         }
         // A detached replica goes on sending pings, but none of the shard's writes.
-        beatsOutside = owner.hasLeft(node) ? beatsOutside + 1 : 0;
-        if (beatsOutside >= MOST_BEATS_OUTSIDE) {
+        ticksDetached = owner.hasLeft(node) ? ticksDetached + 1 : 0;
+        if (ticksDetached >= MOST_TICKS_DETACHED) {
             lost(node + " no longer follows the primary of its shard");
             return;
         }
         if (streaming) {
-            owner.works();
+            owner.resetBackoff();
             acknowledge(generation());
         }
         loop.schedule(this::tick, settings.acknowledge().toNanos(), TimeUnit.NANOSECONDS);

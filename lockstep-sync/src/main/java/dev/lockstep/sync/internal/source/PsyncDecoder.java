@@ -85,8 +85,8 @@ final class PsyncDecoder {
                         frame(takeLine());
                     }
                 }
-                case LENGTH -> counted(bytes);
-                case MARKER -> delimited(bytes);
+                case LENGTH -> readByLength(bytes);
+                case MARKER -> readUntilMarker(bytes);
                 case STREAM -> {
                     intake.stream(bytes);
                     bytes.skipBytes(bytes.readableBytes());
@@ -170,7 +170,7 @@ final class PsyncDecoder {
         }
     }
 
-    private void counted(ByteBuf bytes) throws IOException {
+    private void readByLength(ByteBuf bytes) throws IOException {
         int count = (int) Math.min(left, bytes.readableBytes());
         intake.snapshot(bytes.readSlice(count));
         left -= count;
@@ -180,10 +180,10 @@ final class PsyncDecoder {
         }
     }
 
-    private void delimited(ByteBuf bytes) throws IOException {
+    private void readUntilMarker(ByteBuf bytes) throws IOException {
         int from = bytes.readerIndex();
         int end = bytes.writerIndex();
-        int heldBefore = matched; // of the marker, from earlier bytes
+        int heldBefore = matched; // bytes of earlier buffers that may begin the marker
         int at = from;
         while (at < end && matched < MARKER_LENGTH) {
             if (matched == 0) {

@@ -9,7 +9,7 @@ public final class PsyncName {
     public static final PsyncName USUAL = new PsyncName("PSYNC");
 
     /** A server repeats a name that it does not know, and may cut it short. */
-    private static final Pattern REPEATED = Pattern.compile("(?is)(unknown command).*");
+    private static final Pattern ECHOED_NAME = Pattern.compile("(?is)(unknown command).*");
 
     private final String name;
 
@@ -29,7 +29,7 @@ public final class PsyncName {
     String hiddenIn(String answer) {
         return isRenamed()
                 ? Pattern.compile(name, Pattern.LITERAL | Pattern.CASE_INSENSITIVE)
-                        .matcher(REPEATED.matcher(answer).replaceFirst("$1"))
+                        .matcher(ECHOED_NAME.matcher(answer).replaceFirst("$1"))
                         .replaceAll("***")
                 : answer;
     }

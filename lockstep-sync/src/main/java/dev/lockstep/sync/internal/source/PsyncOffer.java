@@ -16,14 +16,15 @@ import java.util.regex.Pattern;
  */
 public record PsyncOffer(Verdict verdict, String why) {
 
-    /* Before 7.0 a transaction queues PSYNC after it has checked the name and the user's rights, and nothing runs without EXEC.
-     * Later servers keep it out of transactions before they check the rights. Those reject an offset that is no number, where the
-     * earlier ones would begin a full copy. They do not even log it while the answer to a PING is still unsent. */
+    /* A server before 7.0 checks the name and the user's rights when it queues PSYNC in a transaction, and nothing runs without EXEC.
+     * A later server refuses PSYNC in a transaction before it checks the rights. So it gets PSYNC outside one, with an offset that is
+     * no number, which it rejects; an earlier server would begin a full copy instead. It does not even log the attempt while its reply
+     * to a preceding PING is unsent. */
 
     private static final PsyncOffer OFFERED = new PsyncOffer(Verdict.OFFERED, "");
     private static final CommandWords PING = CommandWords.of("PING");
-    private static final Pattern REACHED = Pattern.compile("pending output|not an integer");
-    private static final Pattern FOR_GOOD = Pattern.compile(
+    private static final Pattern PSYNC_HAS_RUN = Pattern.compile("pending output|not an integer");
+    private static final Pattern PERMANENT = Pattern.compile(
             "(?i)^NOPERM|unknown command|not allowed|not supported?|unsupported|disabled|forbidden|denied");
 
     /** From the best to the worst. */
@@ -53,19 +54,19 @@ public record PsyncOffer(Verdict verdict, String why) {
     private static PsyncOffer ask(ServerAccess source, NodeAddress node, PsyncName name)
             throws RetryLaterException, InterruptedException {
         try (ServerConnection probe = source.probe(node)) {
-            Reply greeted = probe.askOrError("REPLCONF", "capa", "psync2");
+            Reply replconf = probe.askOrError("REPLCONF", "capa", "psync2");
             if (probe.askOrError("MULTI") instanceof Reply.Failure failure) {
                 return new PsyncOffer(Verdict.UNKNOWN, node + " answered MULTI with: " + failure.text());
             }
-            Reply told = probe.awaitOrError(probe.send(name.command("?", "-1")), PING);
-            if (told instanceof Reply.Failure failure && failure.text().contains("inside a transaction")) {
-                told = outsideTransaction(source, node, name);
+            Reply reply = probe.awaitOrError(probe.send(name.command("?", "-1")), PING);
+            if (reply instanceof Reply.Failure failure && failure.text().contains("inside a transaction")) {
+                reply = outsideTransaction(source, node, name);
             }
-            if (told instanceof Reply.Failure failure
-                    && !REACHED.matcher(failure.text()).find()) {
+            if (reply instanceof Reply.Failure failure
+                    && !PSYNC_HAS_RUN.matcher(failure.text()).find()) {
                 return judge(failure, node + " answered " + name + " with: " + name.hiddenIn(failure.text()));
             }
-            return greeted instanceof Reply.Failure failure
+            return replconf instanceof Reply.Failure failure
                     ? judge(failure, node + " answered REPLCONF with: " + failure.text())
                     : OFFERED;
         }
@@ -78,8 +79,9 @@ public record PsyncOffer(Verdict verdict, String why) {
         }
     }
 
-    static PsyncOffer judge(Reply.Failure failure, String why) {
-        boolean lasts = !failure.isPassing() && FOR_GOOD.matcher(failure.text()).find();
-        return new PsyncOffer(lasts ? Verdict.REFUSED : Verdict.UNKNOWN, why.strip());
+    private static PsyncOffer judge(Reply.Failure failure, String why) {
+        boolean isPermanent =
+                !failure.isPassing() && PERMANENT.matcher(failure.text()).find();
+        return new PsyncOffer(isPermanent ? Verdict.REFUSED : Verdict.UNKNOWN, why.strip());
     }
 }

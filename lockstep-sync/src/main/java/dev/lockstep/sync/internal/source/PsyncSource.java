@@ -50,13 +50,13 @@ public final class PsyncSource implements AutoCloseable {
 
     private final PsyncConnection.Owner owner = new PsyncConnection.Owner() {
         @Override
-        public boolean has(PsyncConnection one) {
-            return one == connection;
+        public boolean isCurrent(PsyncConnection candidate) {
+            return candidate == connection;
         }
 
         @Override
-        public void is(SourceState now) {
-            state = now;
+        public void setState(SourceState next) {
+            state = next;
         }
 
         @Override
@@ -70,28 +70,28 @@ public final class PsyncSource implements AutoCloseable {
         }
 
         @Override
-        public void works() {
+        public void resetBackoff() {
             failures = 0;
         }
 
         @Override
         public void refused(String why) {
-            leave(why);
-            again(why);
+            disconnect(why);
+            connectLater(why);
             listener.refused(why);
         }
 
         @Override
         public void lost(String why) {
-            leave(why);
-            again(why);
+            disconnect(why);
+            connectLater(why);
             listener.disconnected(why);
         }
 
         @Override
-        public void rest(String why, boolean full) {
-            leave(why);
-            await(why, full);
+        public void pause(String why, boolean full) {
+            disconnect(why);
+            waitForSpool(why, full);
         }
 
         @Override
@@ -132,9 +132,9 @@ public final class PsyncSource implements AutoCloseable {
     /** Closes the current connection, and chooses a node again. */
     public void reconnect(String why) {
         loop.execute(() -> {
-            PsyncConnection present = connection;
-            if (present != null) {
-                present.lost(why);
+            PsyncConnection current = connection;
+            if (current != null) {
+                current.lost(why);
             }
         });
     }
@@ -158,17 +158,17 @@ public final class PsyncSource implements AutoCloseable {
         if (state instanceof SourceState.Stopped) {
             return;
         }
-        leave(why);
+        disconnect(why);
         state = new SourceState.Stopped(why);
         listener.stopped(why);
     }
 
     /** Closes the connection, if there is one, and discards its incomplete snapshot. */
-    private void leave(String why) {
-        PsyncConnection present = connection;
+    private void disconnect(String why) {
+        PsyncConnection current = connection;
         connection = null;
-        if (present != null) {
-            present.end(why);
+        if (current != null) {
+            current.end(why);
         }
     }
 
@@ -183,11 +183,11 @@ public final class PsyncSource implements AutoCloseable {
         try {
             node = nodes.get();
         } catch (RuntimeException e) {
-            unknown(RetryLaterException.causes(e));
+            noNodeKnown(RetryLaterException.causes(e));
             return;
         }
         if (node == null) {
-            unknown("no node of the shard is known to be reachable");
+            noNodeKnown("no node of the shard is known to be reachable");
             return;
         }
         PsyncConnection next = new PsyncConnection(node, loop, spool, settings, listener, owner);
@@ -201,12 +201,12 @@ public final class PsyncSource implements AutoCloseable {
         });
     }
 
-    private void unknown(String why) {
-        again(why);
+    private void noNodeKnown(String why) {
+        connectLater(why);
         listener.refused(why);
     }
 
-    private void again(String last) {
+    private void connectLater(String last) {
         state = new SourceState.Connecting(failures + 1, last);
         long delay = settings.lastDelay().toNanos();
         if (failures < 20) {
@@ -216,21 +216,21 @@ public final class PsyncSource implements AutoCloseable {
         loop.schedule(this::connect, delay, TimeUnit.NANOSECONDS);
     }
 
-    private void await(String why, boolean full) {
+    private void waitForSpool(String why, boolean full) {
         state = new SourceState.Waiting(why);
         if (full) {
-            loop.schedule(this::lookForRoom, settings.acknowledge().toNanos(), TimeUnit.NANOSECONDS);
+            loop.schedule(this::connectIfRoom, settings.acknowledge().toNanos(), TimeUnit.NANOSECONDS);
         } else {
             loop.schedule(this::connect, settings.lastDelay().toNanos(), TimeUnit.NANOSECONDS);
         }
         listener.waiting(why);
     }
 
-    private void lookForRoom() {
+    private void connectIfRoom() {
         if (spool.hasRoom() || state instanceof SourceState.Stopped) {
             connect();
         } else {
-            loop.schedule(this::lookForRoom, settings.acknowledge().toNanos(), TimeUnit.NANOSECONDS);
+            loop.schedule(this::connectIfRoom, settings.acknowledge().toNanos(), TimeUnit.NANOSECONDS);
         }
     }
 }

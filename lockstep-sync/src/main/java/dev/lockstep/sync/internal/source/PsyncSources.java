@@ -51,12 +51,12 @@ public final class PsyncSources {
             @Override
             public boolean hasLeft(NodeAddress node) {
                 Shard shard = source.shard(name);
-                return shard != null && goesOnWithout(shard, node);
+                return shard != null && isDetached(shard, node);
             }
         };
     }
 
-    private static boolean goesOnWithout(Shard shard, NodeAddress node) {
+    private static boolean isDetached(Shard shard, NodeAddress node) {
         Node primary = shard.primary();
         return primary != null
                 && primary.reachable()

@@ -79,7 +79,7 @@ public final class SourceChecks {
      * Finds a primary whose history the target's copy does not know. Only a full copy can count which keys it lacks.
      *
      * @param known the histories in the target's records
-     * @param found whether an earlier run has counted them, and refused
+     * @param found whether an earlier run has counted the missing keys, and stopped
      */
     public static Optional<Finding> loss(List<ServerFacts> servers, List<String> known, boolean found) {
         if (known.isEmpty() && !found) {

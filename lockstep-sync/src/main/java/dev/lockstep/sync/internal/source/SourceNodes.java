@@ -51,15 +51,15 @@ public final class SourceNodes implements AutoCloseable {
         node.send(CommandWords.of("MULTI"));
         node.send(CommandWords.of("CLUSTER", "NODES"));
         node.send(CommandWords.of("INFO", "replication"));
-        List<Reply> told = node.ask("EXEC").elements();
-        if (told.size() != 2) {
+        List<Reply> replies = node.ask("EXEC").elements();
+        if (replies.size() != 2) {
             throw new OperatorNeededException("The primary of source shard " + shard
                     + " does not answer CLUSTER NODES and INFO in a transaction. Grant the user of the"
                     + " source +multi, +exec, +info and +cluster|nodes");
         }
         try {
-            SlotView slots = SlotView.parse(String.valueOf(told.get(0).string()));
-            Position position = told.get(1).primaryPosition();
+            SlotView slots = SlotView.parse(String.valueOf(replies.get(0).string()));
+            Position position = replies.get(1).primaryPosition();
             if (!slots.isPrimary() || position == null) {
                 throw new RetryLaterException("source shard " + shard + " changes its primary");
             }
@@ -72,14 +72,14 @@ public final class SourceNodes implements AutoCloseable {
 
     /** Whether the primary of a shard of a Redis Cluster has a key. */
     public boolean has(String shard, byte[] key) throws RetryLaterException, InterruptedException {
-        Reply told = ofCluster(shard).askOrError(CommandWords.of(EXISTS, key));
-        if (told instanceof Reply.Failure failure) {
+        Reply reply = ofCluster(shard).askOrError(CommandWords.of(EXISTS, key));
+        if (reply instanceof Reply.Failure failure) {
             if (failure.code().isRedirect()) {
                 return false; // the node lacks the key, or its whole slot
             }
             throw new RetryLaterException("source shard " + shard + " answered EXISTS with: " + failure.text());
         }
-        return told instanceof Reply.Count count && count.value() > 0;
+        return reply instanceof Reply.Count count && count.value() > 0;
     }
 
     private ServerConnection ofCluster(String shard) throws RetryLaterException, InterruptedException {

@@ -7,7 +7,7 @@ import java.util.function.LongSupplier;
  * The behaviour of a {@link PsyncSource} towards the servers.
  *
  * @param name what {@code CLIENT LIST} of the server shall show
- * @param hideFromSentinel whether the deployment is a Sentinel group: see {@link PsyncSource}
+ * @param hideFromSentinel whether the deployment is a Sentinel group: see {@link PsyncConnection}
  * @param acknowledge the time between two REPLCONF ACK
  * @param silence after how long without a byte a server counts as dead. A primary sends something every
  *     {@code repl-ping-replica-period}, 10 s unless changed.

@@ -26,21 +26,21 @@ public sealed class OperatorNeededException extends RuntimeException
         this.reason = reason;
     }
 
-    /** What also holds for a file: the message without the place in a source's stream, and without advice for a running source. */
+    /** The message for a load of files: without the offset in a source's stream, and without advice for a running source. */
     public String reason() {
         return reason;
     }
 
     /** This failure as the API throws it. */
     public SyncException forUser() {
-        SyncException seen = new SyncException(
+        SyncException forUser = new SyncException(
                 String.valueOf(getMessage()), this instanceof SourceLostDataException ? this : getCause());
-        seen.setStackTrace(getStackTrace());
-        return seen;
+        forUser.setStackTrace(getStackTrace());
+        return forUser;
     }
 
     /** Any failure as the API throws it. */
     public static RuntimeException forUser(RuntimeException failure) {
-        return failure instanceof OperatorNeededException obstacle ? obstacle.forUser() : failure;
+        return failure instanceof OperatorNeededException internal ? internal.forUser() : failure;
     }
 }

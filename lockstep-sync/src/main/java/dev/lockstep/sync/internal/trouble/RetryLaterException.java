@@ -31,7 +31,7 @@ public final class RetryLaterException extends Exception {
         this.code = code;
     }
 
-    /** Reports a pipeline that ended in silence or with its connection, so that the server gave no reason. */
+    /** Reports a pipeline that timed out or lost its connection, so that the server gave no reason. */
     public static RetryLaterException unanswered(String why) {
         return new RetryLaterException(why, Kind.UNANSWERED, ErrorCode.OTHER);
     }

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.keywise;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.sync.internal.keywise.CommandCounts.Untold;
+import dev.lockstep.sync.internal.keywise.CommandCounts.Unreported;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.source.ChangeDetection;
 import java.util.List;
@@ -25,16 +25,17 @@ class CommandCountsTest {
     void eachFeedHasItsOwnSilences() {
         CommandCounts after = counts(2, "flushdb", "pfcount", "xadd", "function|list");
         assertThat(after.since(counts(1), ChangeDetection.Kind.TRACKING)).isEmpty();
-        assertThat(after.since(counts(1), ChangeDetection.Kind.EVENTS)).containsOnly(Untold.FLUSH, Untold.HYPERLOGLOGS);
+        assertThat(after.since(counts(1), ChangeDetection.Kind.EVENTS))
+                .containsOnly(Unreported.FLUSH, Unreported.HYPERLOGLOGS);
         assertThat(counts(2, "xgroup|setid", "function|load").since(counts(1), ChangeDetection.Kind.TRACKING))
-                .containsOnly(Untold.STREAMS, Untold.FUNCTIONS);
+                .containsOnly(Unreported.STREAMS, Unreported.FUNCTIONS);
         assertThat(counts(2, "swapdb").since(counts(1, "swapdb"), ChangeDetection.Kind.TRACKING))
                 .isEmpty();
     }
 
     @Test
     void countersThatWereResetHideAnything() {
-        assertThat(counts(1).since(counts(9), ChangeDetection.Kind.TRACKING)).containsOnly(Untold.EVERYTHING);
+        assertThat(counts(1).since(counts(9), ChangeDetection.Kind.TRACKING)).containsOnly(Unreported.EVERYTHING);
     }
 
     @Test

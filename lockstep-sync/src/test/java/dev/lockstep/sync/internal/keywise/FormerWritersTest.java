@@ -12,6 +12,6 @@ class FormerWritersTest {
     @CsvSource({"lockstep-sync-a:1-x, true", "lockstep-sync-b:1-y, false", "application, false"})
     void onlyAConnectionOfThisProcess(String name, boolean ended) {
         String clients = "id=7 fd=8 name=" + name + " db=0\nid=70 fd=9 name=lockstep-sync-a:1-x db=0\n";
-        assertThat(FormerWriters.haveOneName(clients, 7, 70)).isEqualTo(ended);
+        assertThat(FormerWriters.haveSameName(clients, 7, 70)).isEqualTo(ended);
     }
 }

@@ -13,14 +13,14 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** The order and the bound of marks, and when those who wait for them are told. */
+/** The order and the bound of marks, and when the requests that wait for them complete. */
 class MarksTest {
 
     private final AtomicLong now = new AtomicLong(1_000_000_000);
     private final Marks marks = new Marks(2_000, now::get);
     private final RoundPlan plan = new RoundPlan();
     private final Set<CompletableFuture<Void>> requests = new HashSet<>();
-    private final Settlements settlements = new Settlements(requests, plan, marks);
+    private final Settlements inStepRequests = new Settlements(requests, plan, marks);
 
     private static DatabaseKey key(String name) {
         return DatabaseKey.of(0, ascii(name));
@@ -33,25 +33,25 @@ class MarksTest {
     private CompletableFuture<Void> request() {
         CompletableFuture<Void> request = new CompletableFuture<>();
         requests.add(request);
-        settlements.begin(settlements.fresh());
+        inStepRequests.begin(inStepRequests.fresh());
         return request;
     }
 
     private void round(boolean whole) {
         plan.begin();
         plan.end(whole, now.get());
-        settlements.complete();
+        inStepRequests.complete();
     }
 
     @Test
     void eachKeyWaitsOnceAndALargeOneRestsUnlessSomebodyWaitsForIt() {
         Stream.of("large", "b", "large", "a").map(MarksTest::key).forEach(marks::add);
-        marks.rest(key("large"), 1_000_000);
+        marks.delayNextRead(key("large"), 1_000_000);
         assertThat(take(-1)).containsExactly(key("b"), key("a"));
         now.addAndGet(100_000_000);
         assertThat(take(-1)).containsExactly(key("large"));
 
-        marks.rest(key("large"), 1_000_000);
+        marks.delayNextRead(key("large"), 1_000_000);
         marks.add(key("large"));
         assertThat(take(marks.latest())).containsExactly(key("large"));
         assertThat(marks.backlog().waiting()).isZero();
@@ -62,15 +62,15 @@ class MarksTest {
         round(true);
         marks.add(key("moving"));
         CompletableFuture<Void> request = request();
-        settlements.complete();
+        inStepRequests.complete();
         marks.postpone(key("moving"), marks.take(1, -1).get(0));
-        settlements.complete();
+        inStepRequests.complete();
         assertThat(request).isNotDone();
 
         now.addAndGet(100_000_000);
         assertThat(take(-1)).containsExactly(key("moving"));
         marks.add(key("later"));
-        settlements.complete();
+        inStepRequests.complete();
         assertThat(request).isCompleted();
     }
 
@@ -82,11 +82,11 @@ class MarksTest {
         plan.begin();
         IntStream.range(0, 9).forEach(i -> marks.add(key("key" + i)));
         assertThat(take(-1)).isEmpty();
-        settlements.complete();
+        inStepRequests.complete();
         assertThat(request).isNotDone();
 
         assertThat(marks.takeGap()).isTrue();
-        plan.gap();
+        plan.noteGap();
         plan.end(true, now.get());
         round(false);
         assertThat(request).isNotDone();

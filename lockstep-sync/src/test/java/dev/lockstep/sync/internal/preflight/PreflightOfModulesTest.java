@@ -48,8 +48,8 @@ class PreflightOfModulesTest {
     }
 
     private static List<String> warnings(ServerFacts source, ServerFacts target) {
-        DeploymentFacts seen =
-                new DeploymentFacts(List.of(source), List.of(target), false, DeploymentFacts.Held.NOTHING, null, -1);
+        DeploymentFacts seen = new DeploymentFacts(
+                List.of(source), List.of(target), false, DeploymentFacts.StoredCopy.NOTHING, null, -1);
         return PreflightChecks.all(seen, Selection.ALL, Existing.REPLACE, false).stream()
                 .filter(finding -> finding.weight() == Preflight.Weight.WARNING)
                 .map(Preflight.Finding::toString)
