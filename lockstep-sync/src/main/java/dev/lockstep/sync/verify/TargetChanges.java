@@ -72,7 +72,7 @@ final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
     }
 
     @Override
-    public void everything() {
+    public void flushed() {
         marks.loseTrack("a database of the target was flushed");
     }
 

@@ -200,7 +200,7 @@ public final class LargeValues {
             commands.add(CommandWords.of(ascii("PEXPIREAT"), key, ascii(Long.toString(expireAt))));
         }
         try {
-            node.together(commands.toArray(CommandWords[]::new));
+            node.askInTransaction(commands.toArray(CommandWords[]::new));
         } catch (ErrorReplyException e) {
             // A hash whose fields have all expired is gone, and so is the key now.
             if (!e.error().endsWith("no such key")) {

@@ -137,7 +137,7 @@ final class CutOverRun implements AutoCloseable {
         positions = pause.begin();
         Step next = CutOverDecision.afterPause(baseline, positions);
         if (copier instanceof KeywiseCopier keywise) {
-            CompletableFuture<Void> settled = keywise.settled();
+            CompletableFuture<Void> settled = keywise.whenInStep();
             lacking = () ->
                     settled.isDone() && !settled.isCompletedExceptionally() ? null : "Keys still waited to be copied";
         } else {

@@ -85,7 +85,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
      * Completes, on the copy's thread, when the target holds all that was written to the source before this call. It survives retries, has
      * no time limit, and fails if the copy ends. Thread-safe.
      */
-    public CompletableFuture<Void> settled() {
+    public CompletableFuture<Void> whenInStep() {
         CompletableFuture<Void> request = new CompletableFuture<>();
         requests.add(request);
         marks.wake();
@@ -97,7 +97,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     }
 
     /**
-     * Tests {@link #settled} for a caller who gives up after this bound. A round may take longer than any bound, so the next caller takes
+     * Tests {@link #whenInStep} for a caller who gives up after this bound. A round may take longer than any bound, so the next caller takes
      * over a request that was given up. If that request was completed between the two calls, the answer may be stale, and only a caller
      * who polls gets it.
      */
@@ -110,7 +110,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
         Optional<Waiter> abandoned =
                 waiters.stream().filter(each -> each.hasGivenUp(now)).findFirst();
         abandoned.ifPresent(waiters::remove);
-        Waiter own = new Waiter(abandoned.map(Waiter::answer).orElseGet(this::settled), now + bound.toNanos());
+        Waiter own = new Waiter(abandoned.map(Waiter::answer).orElseGet(this::whenInStep), now + bound.toNanos());
         waiters.add(own);
         return () -> isAnswered(own);
     }

@@ -165,7 +165,7 @@ final class NodeFeeds implements AutoCloseable {
         }
 
         @Override
-        public void everything() {
+        public void flushed() {
             flushes.flushed();
             marks.wake();
         }

@@ -139,7 +139,7 @@ public final class CopyRegister {
             }
             node.ask("WATCH", KEY, OwnKeys.UNNAMED.owner());
             check(read(node));
-            node.together(CommandWords.of("HSET", KEY, FIELD + own().name(), entry));
+            node.askInTransaction(CommandWords.of("HSET", KEY, FIELD + own().name(), entry));
             listed = read(node);
         }
         siblings = Set.copyOf(listed.besides(own()));

@@ -141,7 +141,7 @@ public final class KeyWalk {
         ServerConnection node = primary.connection();
         // The lease may expire at any time, so one transaction counts the keys and checks the lease.
         List<Reply> replies = primaries.owns(primary, 0)
-                ? node.together(
+                ? node.askInTransaction(
                         KEYSPACE, CommandWords.of("PTTL", primaries.own().owner()))
                 : List.of(node.ask(KEYSPACE));
         boolean leased = replies.size() > 1 && replies.get(1) instanceof Reply.Count time && time.value() >= 0;

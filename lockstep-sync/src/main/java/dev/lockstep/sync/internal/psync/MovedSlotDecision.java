@@ -29,7 +29,7 @@ enum MovedSlotDecision {
      * @param holders for each slot that the shard owns, imports or was asked about, the number of the other shard that held it
      * @param theirs the views of those shards' primaries
      */
-    record Views(SlotView mine, Map<Integer, Integer> holders, Map<Integer, SourceNodes.Seen> theirs) {
+    record Views(SlotView mine, Map<Integer, Integer> holders, Map<Integer, SourceNodes.SlotsAtPosition> theirs) {
 
         /** The offset of each of those primaries, which its shard's copy must reach first. */
         Map<Integer, Long> offsets() {
@@ -50,7 +50,7 @@ enum MovedSlotDecision {
         if (holder == Custody.NOBODY) {
             return owned ? TAKE_OVER : APPLY_AFTER_FORMER_HOLDER;
         }
-        SourceNodes.Seen former = views.theirs().get(holder);
+        SourceNodes.SlotsAtPosition former = views.theirs().get(holder);
         if (former == null || !former.slots().gives(slot, mine.id())) {
             return ORDER_UNKNOWN;
         }

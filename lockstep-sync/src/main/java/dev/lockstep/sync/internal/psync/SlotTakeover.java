@@ -138,7 +138,7 @@ final class SlotTakeover {
         BitSet slots = mine.taken();
         moreSlots.forEach(slots::set);
         Map<Integer, Integer> holders = new HashMap<>();
-        Map<Integer, SourceNodes.Seen> theirs = new HashMap<>();
+        Map<Integer, SourceNodes.SlotsAtPosition> theirs = new HashMap<>();
         for (int slot = slots.nextSetBit(0); slot >= 0; slot = slots.nextSetBit(slot + 1)) {
             int holder = custody.holder(slot);
             if (holder != shardNumber) {
@@ -169,7 +169,8 @@ final class SlotTakeover {
 
     /** After a failover the awaited offsets may belong to another history. */
     private void checkHistories(MovedSlotDecision.Views views) throws RetryLaterException, InterruptedException {
-        for (Map.Entry<Integer, SourceNodes.Seen> each : views.theirs().entrySet()) {
+        for (Map.Entry<Integer, SourceNodes.SlotsAtPosition> each :
+                views.theirs().entrySet()) {
             String shard = custody.shard(each.getKey());
             String history = each.getValue().position().history();
             if (!nodes.view(shard).position().history().equals(history)) {
@@ -233,13 +234,13 @@ final class SlotTakeover {
      */
     SlotView join() throws RetryLaterException, InterruptedException {
         SlotView mine = mine();
-        Map<Integer, SourceNodes.Seen> theirs = new HashMap<>();
+        Map<Integer, SourceNodes.SlotsAtPosition> theirs = new HashMap<>();
         for (Map.Entry<Integer, String> other : custody.shards().entrySet()) {
             if (other.getKey() != shardNumber && !custody.slots(other.getKey()).isEmpty()) {
                 theirs.put(other.getKey(), nodes.view(other.getValue()));
             }
         }
-        for (SourceNodes.Seen other : theirs.values()) {
+        for (SourceNodes.SlotsAtPosition other : theirs.values()) {
             // Such a shard has yet to replicate the removal of the keys, which must not come after this shard's
             // snapshot.
             SlotView itsSlots = other.slots();

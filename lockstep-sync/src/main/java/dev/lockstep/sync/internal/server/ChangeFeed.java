@@ -37,7 +37,7 @@ public final class ChangeFeed implements AutoCloseable {
         }
 
         /** Any key may have changed: a database was emptied. */
-        void everything();
+        void flushed();
 
         /** No more reports will come. Called once, and not for a feed that was closed or never began. */
         void broken(String why);
@@ -176,7 +176,7 @@ public final class ChangeFeed implements AutoCloseable {
 
     private void invalidated(Reply keys) {
         if (keys instanceof Reply.Nil) {
-            listener.everything();
+            listener.flushed();
         }
         for (Reply key : keys.elements()) {
             if (key instanceof Reply.Bulk name) {

@@ -180,7 +180,7 @@ public final class ServerConnection implements AutoCloseable {
     }
 
     /** Runs commands in one transaction, and returns their replies. It throws each error as {@link #await} does. */
-    public List<Reply> together(CommandWords... commands) throws RetryLaterException, InterruptedException {
+    public List<Reply> askInTransaction(CommandWords... commands) throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> queued = new ArrayList<>();
         queued.add(send(MULTI));
         for (CommandWords command : commands) {

@@ -34,7 +34,7 @@ public record ChangeDetection(Kind kind, boolean certain, String why) {
         public void key(byte[] key) {}
 
         @Override
-        public void everything() {}
+        public void flushed() {}
 
         @Override
         public void broken(String why) {}

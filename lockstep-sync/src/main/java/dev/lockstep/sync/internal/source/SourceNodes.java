@@ -26,7 +26,7 @@ public final class SourceNodes implements AutoCloseable {
     private static final byte[] EXISTS = ascii("EXISTS");
 
     /** A primary's slots, and its position at the same moment. */
-    public record Seen(SlotView slots, Position position) {}
+    public record SlotsAtPosition(SlotView slots, Position position) {}
 
     private final ServerAccess source;
     private final String connectionName;
@@ -46,7 +46,7 @@ public final class SourceNodes implements AutoCloseable {
      * @throws RetryLaterException if it does not answer, or no primary is known
      * @throws SlotsMovedException if there is no such shard any more
      */
-    public Seen view(String shard) throws RetryLaterException, InterruptedException {
+    public SlotsAtPosition view(String shard) throws RetryLaterException, InterruptedException {
         ServerConnection node = ofCluster(shard);
         node.send(CommandWords.of("MULTI"));
         node.send(CommandWords.of("CLUSTER", "NODES"));
@@ -63,7 +63,7 @@ public final class SourceNodes implements AutoCloseable {
             if (!slots.isPrimary() || position == null) {
                 throw new RetryLaterException("source shard " + shard + " changes its primary");
             }
-            return new Seen(slots, position);
+            return new SlotsAtPosition(slots, position);
         } catch (IllegalArgumentException e) {
             throw new OperatorNeededException(
                     "Source shard " + shard + " says what cannot be read: " + e.getMessage(), e);

@@ -49,7 +49,7 @@ class MovedSlotDecisionTest {
         MovedSlotDecision.Views views = new MovedSlotDecision.Views(
                 view("new", newByNew, "old", oldByNew),
                 Map.of(SLOT, FORMER),
-                Map.of(FORMER, new SourceNodes.Seen(former, new Position("a".repeat(40), 5))));
+                Map.of(FORMER, new SourceNodes.SlotsAtPosition(former, new Position("a".repeat(40), 5))));
 
         assertThat(MovedSlotDecision.of(views, SLOT)).as(stage).isEqualTo(decision);
         assertThat(views.offsets()).containsExactly(Map.entry(FORMER, 5L));

@@ -26,7 +26,7 @@ class ChangeFeedIT {
         }
 
         @Override
-        public void everything() {
+        public void flushed() {
             news.add("everything");
         }
 
