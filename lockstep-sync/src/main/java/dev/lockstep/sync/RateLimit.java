@@ -10,11 +10,11 @@ import java.util.function.LongSupplier;
 @Deprecated
 public final class RateLimit {
 
-    private final dev.lockstep.sync.internal.server.RateLimit limit;
+    private final dev.lockstep.sync.internal.server.RateLimiter limit;
 
     /** @param clock monotonic nanoseconds */
     public RateLimit(long perSecond, LongSupplier clock) {
-        limit = new dev.lockstep.sync.internal.server.RateLimit(perSecond, clock);
+        limit = new dev.lockstep.sync.internal.server.RateLimiter(perSecond, clock);
     }
 
     /** Takes so many permits, and waits for their turn. */

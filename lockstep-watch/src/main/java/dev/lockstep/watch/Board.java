@@ -19,7 +19,7 @@ final class Board {
     private WatchState state;
 
     /** Made for the first request of each state, so that ten browsers cost little more than one. */
-    private @Nullable Reply json;
+    private @Nullable HttpReply json;
 
     Board(WatchState first, Clock clock, LongSupplier failedAlarms) {
         this.state = first;
@@ -46,32 +46,32 @@ final class Board {
         routes.put("/api/v1/history", this::history);
         routes.put(
                 "/metrics",
-                query -> Reply.metrics(registry -> WatchMeters.bind(state(), failedAlarms.getAsLong(), registry)));
+                query -> HttpReply.metrics(registry -> WatchMeters.bind(state(), failedAlarms.getAsLong(), registry)));
         routes.put("/healthz", query -> health());
         routes.put("/readyz", query -> health());
         return routes;
     }
 
-    private synchronized Reply json() {
+    private synchronized HttpReply json() {
         if (json == null) {
-            json = Reply.json(state);
+            json = HttpReply.json(state);
         }
         return json;
     }
 
-    private Reply history(Map<String, String> query) {
+    private HttpReply history(Map<String, String> query) {
         History history = histories.get(query.getOrDefault("deployment", ""));
         if (history == null) {
-            return Reply.text(404, "No such deployment. Give ?deployment= with a name from /api/v1/state.");
+            return HttpReply.text(404, "No such deployment. Give ?deployment= with a name from /api/v1/state.");
         }
         return Range.named(query.getOrDefault("range", Range.HOUR.word))
-                .map(range -> Reply.json(history.picture(range, clock.millis())))
-                .orElseGet(() -> Reply.text(400, "No such range. Expected 5m, 1h, 24h or 7d."));
+                .map(range -> HttpReply.json(history.picture(range, clock.millis())))
+                .orElseGet(() -> HttpReply.text(400, "No such range. Expected 5m, 1h, 24h or 7d."));
     }
 
     /** Says how this process is, and not how Redis is: an outage must not make Kubernetes restart the process that shows it. */
-    private Reply health() {
+    private HttpReply health() {
         boolean fresh = clock.millis() - state().at().toEpochMilli() < STALE_MILLIS;
-        return fresh ? Reply.text(200, "ok") : Reply.text(503, "stalled");
+        return fresh ? HttpReply.text(200, "ok") : HttpReply.text(503, "stalled");
     }
 }

@@ -20,17 +20,17 @@ public final class CopyServer implements AutoCloseable {
         server = new WebServer(
                 access,
                 Map.ofEntries(
-                        Map.entry(CopyState.PATH, query -> Reply.json(state.get())),
-                        Map.entry("/metrics", query -> Reply.metrics(meters)),
-                        Map.entry("/healthz", query -> Reply.text(200, "ok")),
+                        Map.entry(CopyState.PATH, query -> HttpReply.json(state.get())),
+                        Map.entry("/metrics", query -> HttpReply.metrics(meters)),
+                        Map.entry("/healthz", query -> HttpReply.text(200, "ok")),
                         Map.entry("/readyz", query -> readiness(state.get()))));
     }
 
-    private static Reply readiness(CopyState state) {
+    private static HttpReply readiness(CopyState state) {
         if (state.problem() != null) {
-            return Reply.text(503, "hindered");
+            return HttpReply.text(503, "hindered");
         }
-        return Reply.text(state.phase().equals("live") ? 200 : 503, state.phase());
+        return HttpReply.text(state.phase().equals("live") ? 200 : 503, state.phase());
     }
 
     /** The address at which this machine reaches the server. */

@@ -68,7 +68,7 @@ final class FollowedCopy {
     }
 
     private CopyState ask() throws IOException {
-        Reply reply =
+        HttpReply reply =
                 Http.get(URI.create(url.toString().replaceFirst("/+$", "") + CopyState.PATH), token.get(), TIMEOUT);
         if (reply.status() < 0) { // no HTTP
             throw new IOException(NO_SYNC);

@@ -47,7 +47,7 @@ final class Http {
     }
 
     /** Asks for a body, and reads at most its first {@link #LONGEST_BODY} bytes. The body is empty unless the status is 200. */
-    static Reply get(URI uri, @Nullable String token, Duration timeout) throws IOException {
+    static HttpReply get(URI uri, @Nullable String token, Duration timeout) throws IOException {
         HttpURLConnection connection = open(uri, null, timeout);
         if (token != null) {
             connection.setRequestProperty("Authorization", "Bearer " + token);
@@ -55,9 +55,9 @@ final class Http {
         int status = status(connection, timeout);
         if (status != HttpURLConnection.HTTP_OK) {
             connection.disconnect();
-            return new Reply(status, "", new byte[0]);
+            return new HttpReply(status, "", new byte[0]);
         }
-        return new Reply(status, "", body(connection.getInputStream(), System.nanoTime() + timeout.toNanos()));
+        return new HttpReply(status, "", body(connection.getInputStream(), System.nanoTime() + timeout.toNanos()));
     }
 
     /**

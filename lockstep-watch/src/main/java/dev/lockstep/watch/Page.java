@@ -71,10 +71,10 @@ final class Page {
         }
     }
 
-    private static Reply read(String file) {
+    private static HttpReply read(String file) {
         try (InputStream in = Objects.requireNonNull(Page.class.getResourceAsStream("page/" + file), file)) {
             String type = TYPES.get(file.substring(file.lastIndexOf('.') + 1));
-            return new Reply(200, type + "; charset=utf-8", in.readAllBytes());
+            return new HttpReply(200, type + "; charset=utf-8", in.readAllBytes());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -28,7 +28,7 @@ final class WebServer implements AutoCloseable {
     /** Answers the requests for one path. */
     @FunctionalInterface
     interface Route {
-        Reply answer(Map<String, String> query);
+        HttpReply answer(Map<String, String> query);
     }
 
     private static final Logger LOG = LoggerFactory.getLogger(WebServer.class);
@@ -81,7 +81,7 @@ final class WebServer implements AutoCloseable {
 
     private void handle(HttpExchange exchange) throws IOException {
         try (exchange) {
-            Reply reply = answer(exchange);
+            HttpReply reply = answer(exchange);
             Headers headers = exchange.getResponseHeaders();
             headers.set("Content-Type", reply.type());
             headers.set("Cache-Control", "no-store");
@@ -96,15 +96,15 @@ final class WebServer implements AutoCloseable {
         }
     }
 
-    private Reply answer(HttpExchange exchange) {
+    private HttpReply answer(HttpExchange exchange) {
         String path = exchange.getRequestURI().getPath();
         Headers request = exchange.getRequestHeaders();
         if (!Set.of("GET", "HEAD").contains(exchange.getRequestMethod())) {
             exchange.getResponseHeaders().set("Allow", "GET, HEAD");
-            return Reply.text(405, "This server changes nothing. Use GET.");
+            return HttpReply.text(405, "This server changes nothing. Use GET.");
         }
         if (!PROBES.contains(path) && !access.admitsHost(request.getFirst("Host"))) {
-            return Reply.text(403, "Ask for localhost or 127.0.0.1. To use another name, start with --token-file.");
+            return HttpReply.text(403, "Ask for localhost or 127.0.0.1. To use another name, start with --token-file.");
         }
         if (!PROBES.contains(path) && !access.admits(request.getFirst("Authorization"))) {
             // An open page whose token has changed says so itself. The browser's dialog would come and go with each
@@ -112,17 +112,18 @@ final class WebServer implements AutoCloseable {
             if (!request.containsKey("X-Requested-With") || !request.containsKey("Authorization")) {
                 exchange.getResponseHeaders().set("WWW-Authenticate", "Basic realm=\"Lockstep\"");
             }
-            return Reply.text(401, "Give the token: as the password of any user, or as 'Authorization: Bearer TOKEN'.");
+            return HttpReply.text(
+                    401, "Give the token: as the password of any user, or as 'Authorization: Bearer TOKEN'.");
         }
         Route route = routes.get(path);
         if (route == null) {
-            return Reply.text(404, "No such path. There are: " + String.join(" ", new TreeSet<>(routes.keySet())));
+            return HttpReply.text(404, "No such path. There are: " + String.join(" ", new TreeSet<>(routes.keySet())));
         }
         try {
             return route.answer(parameters(exchange.getRequestURI().getRawQuery()));
         } catch (RuntimeException e) {
             LOG.warn("The answer to {} failed", path, e);
-            return Reply.text(500, "The answer failed. The log of this server says why.");
+            return HttpReply.text(500, "The answer failed. The log of this server says why.");
         }
     }
 

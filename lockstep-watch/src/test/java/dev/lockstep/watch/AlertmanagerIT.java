@@ -70,7 +70,8 @@ class AlertmanagerIT {
         await().atMost(Watching.PATIENCE)
                 .ignoreExceptionsInstanceOf(IOException.class)
                 .untilAsserted(() -> {
-                    Reply reply = Http.get(URI.create("http://" + host + "/api/v2/alerts"), null, Watching.PATIENCE);
+                    HttpReply reply =
+                            Http.get(URI.create("http://" + host + "/api/v2/alerts"), null, Watching.PATIENCE);
                     assertThat(Json.MAPPER
                                     .readTree(new String(reply.body(), UTF_8))
                                     .valueStream()

@@ -55,7 +55,8 @@ class CopyRulesTest {
         CopyView view = new CopyView("standby", "url", "error", true, issues, List.of(), failed);
         WatchState all = new WatchState(
                 1, "", Instant.EPOCH, "error", true, List.of(), List.of(view), List.of(), List.of(), List.of());
-        assertThat(Reply.metrics(registry -> WatchMeters.bind(all, 0, registry)).body())
+        assertThat(HttpReply.metrics(registry -> WatchMeters.bind(all, 0, registry))
+                        .body())
                 .asString()
                 .doesNotContain("lockstep_verify_different");
         assertThat(once(compared(3, "equal", 0))).isEmpty();

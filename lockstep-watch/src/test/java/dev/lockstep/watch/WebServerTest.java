@@ -61,7 +61,7 @@ class WebServerTest {
 
     private static WebServer start(String token) {
         Map<String, WebServer.Route> routes = new HashMap<>(Page.routes());
-        routes.put("/healthz", query -> Reply.text(200, "ok"));
+        routes.put("/healthz", query -> HttpReply.text(200, "ok"));
         return new WebServer(Access.of("0", token), routes);
     }
 

@@ -2,7 +2,7 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.SlotSets;
-import dev.lockstep.sync.internal.server.RateLimit;
+import dev.lockstep.sync.internal.server.RateLimiter;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
 import java.time.Duration;
@@ -34,10 +34,10 @@ final class KeyScan {
     private final int database;
     private final KeyFilter filter;
     private final Duration patience;
-    private final RateLimit rate;
+    private final RateLimiter rate;
     private final ExecutorService threads;
 
-    KeyScan(Side side, int database, KeyFilter filter, Duration patience, RateLimit rate, ExecutorService threads) {
+    KeyScan(Side side, int database, KeyFilter filter, Duration patience, RateLimiter rate, ExecutorService threads) {
         this.side = side;
         this.database = database;
         this.filter = filter;

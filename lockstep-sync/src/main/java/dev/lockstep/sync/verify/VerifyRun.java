@@ -4,7 +4,7 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyText;
-import dev.lockstep.sync.internal.server.RateLimit;
+import dev.lockstep.sync.internal.server.RateLimiter;
 import dev.lockstep.sync.verify.BothSides.Both;
 import dev.lockstep.sync.verify.Difference.Finding;
 import dev.lockstep.sync.verify.Difference.Kind;
@@ -50,7 +50,7 @@ final class VerifyRun implements AutoCloseable {
 
     private final long begun;
     private final ExecutorService threads;
-    private final RateLimit rate;
+    private final RateLimiter rate;
     private final Map<DatabasePair, BothSides> readers = new ConcurrentHashMap<>();
     private final AtomicLong keys = new AtomicLong();
     private final AtomicLong differing = new AtomicLong();
@@ -80,7 +80,7 @@ final class VerifyRun implements AutoCloseable {
         this.hashKey = hashKey;
         this.listener = listener;
         this.begun = source.clock().getAsLong();
-        this.rate = new RateLimit(settings.rate(), source.clock());
+        this.rate = new RateLimiter(settings.rate(), source.clock());
         AtomicLong number = new AtomicLong();
         this.threads = Executors.newCachedThreadPool(task -> {
             Thread thread = new Thread(task, "lockstep-verify-" + number.incrementAndGet());

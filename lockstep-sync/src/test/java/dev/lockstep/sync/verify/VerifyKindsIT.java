@@ -11,7 +11,7 @@ import dev.lockstep.sync.Releases;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyText;
-import dev.lockstep.sync.internal.server.RateLimit;
+import dev.lockstep.sync.internal.server.RateLimiter;
 import dev.lockstep.sync.verify.VerifyResult.Verdict;
 import dev.lockstep.topology.Deployment;
 import io.lettuce.core.resource.ClientResources;
@@ -247,7 +247,7 @@ class VerifyKindsIT {
                                 0,
                                 KeyFilter.ALL,
                                 Duration.ofSeconds(60),
-                                new RateLimit(800, System::nanoTime),
+                                new RateLimiter(800, System::nanoTime),
                                 threads)
                         .run(page -> {
                             page.forEach(key -> seen.add(KeyText.of(key)));

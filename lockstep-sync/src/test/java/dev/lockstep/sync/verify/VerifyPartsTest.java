@@ -2,7 +2,7 @@ package dev.lockstep.sync.verify;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.sync.internal.server.RateLimit;
+import dev.lockstep.sync.internal.server.RateLimiter;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
@@ -45,13 +45,13 @@ class VerifyPartsTest {
     @Test
     void theRateIsHeldOverTime() {
         AtomicLong now = new AtomicLong(5_000_000_000L);
-        RateLimit rate = new RateLimit(1_000, now::get);
+        RateLimiter rate = new RateLimiter(1_000, now::get);
         assertThat(rate.reserve(500)).isZero();
         assertThat(rate.reserve(500)).isEqualTo(500_000_000);
         now.addAndGet(600_000_000);
         assertThat(rate.reserve(100)).isEqualTo(400_000_000);
         now.addAndGet(60_000_000_000L);
         assertThat(rate.reserve(1)).as("what was not used is not saved up").isZero();
-        assertThat(new RateLimit(0, now::get).reserve(1_000_000)).isZero();
+        assertThat(new RateLimiter(0, now::get).reserve(1_000_000)).isZero();
     }
 }

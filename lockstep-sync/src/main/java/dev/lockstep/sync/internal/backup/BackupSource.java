@@ -7,7 +7,7 @@ import dev.lockstep.sync.internal.outlet.DeploymentIdentity;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
-import dev.lockstep.sync.internal.server.Shards;
+import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.source.PsyncName;
 import dev.lockstep.sync.internal.source.PsyncOffer;
 import dev.lockstep.sync.internal.source.PsyncSources;
@@ -45,7 +45,7 @@ public final class BackupSource implements AutoCloseable {
 
     private List<NodeAddress> nodesToReplicate() {
         return shards().stream()
-                .flatMap(shard -> Shards.nodeToReplicate(shard).stream())
+                .flatMap(shard -> ShardNodes.nodeToReplicate(shard).stream())
                 .toList();
     }
 
@@ -96,7 +96,7 @@ public final class BackupSource implements AutoCloseable {
                 identity.toString(),
                 identity::isSameAs,
                 shards().stream()
-                        .flatMap(shard -> Shards.histories(shard).stream())
+                        .flatMap(shard -> ShardNodes.histories(shard).stream())
                         .collect(Collectors.toSet()));
         return Archive.open(folder, described, options.keep, now, options.listener::warning);
     }

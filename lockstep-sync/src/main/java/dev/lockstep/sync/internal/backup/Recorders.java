@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.backup;
 
 import dev.lockstep.sync.internal.archive.BackupFolder;
-import dev.lockstep.sync.internal.server.Shards;
+import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.source.PsyncSource;
 import dev.lockstep.sync.internal.source.SourceListener;
 import dev.lockstep.sync.internal.spool.Spool;
@@ -93,7 +93,7 @@ final class Recorders {
         if (recordings.containsKey(shard.name())) {
             return;
         }
-        Set<String> histories = Shards.histories(shard);
+        Set<String> histories = ShardNodes.histories(shard);
         backup.runs().stream()
                 .filter(run -> isFree(run.shard()) && run.canContinue(histories))
                 .reduce((earlier, later) -> later)

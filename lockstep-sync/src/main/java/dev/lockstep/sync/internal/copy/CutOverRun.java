@@ -11,7 +11,7 @@ import dev.lockstep.sync.internal.keywise.KeywiseCopier;
 import dev.lockstep.sync.internal.keywise.WriteCounts;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.EarlyProof;
-import dev.lockstep.sync.internal.server.Shards;
+import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
@@ -116,7 +116,7 @@ final class CutOverRun implements AutoCloseable {
     private Baseline baselineNow() {
         Map<String, String> histories = new HashMap<>();
         for (Shard shard : copy.source().shards()) {
-            Position position = Shards.position(shard);
+            Position position = ShardNodes.position(shard);
             histories.put(shard.name(), position == null ? "" : position.history());
         }
         return new Baseline(copier.setbacks(), histories);

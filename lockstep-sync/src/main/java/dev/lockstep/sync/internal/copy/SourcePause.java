@@ -4,7 +4,7 @@ import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.server.Shards;
+import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
@@ -97,7 +97,8 @@ final class SourcePause implements AutoCloseable {
         nodes.clear();
         try {
             for (Shard shard : source.shardsWithSlots()) {
-                nodes.add(new Paused(shard, source.probe(Shards.primary(shard).address(), TIMEOUT)));
+                nodes.add(
+                        new Paused(shard, source.probe(ShardNodes.primary(shard).address(), TIMEOUT)));
             }
         } catch (RetryLaterException e) {
             throw notPaused(e);

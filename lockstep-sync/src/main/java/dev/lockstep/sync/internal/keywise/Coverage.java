@@ -36,7 +36,7 @@ final class Coverage implements AutoCloseable {
     private final Selection selection;
     private final Flushes flushes = new Flushes();
     private final Marks marks;
-    private final QuietKeys silentKeys;
+    private final SilentlyChangingKeys silentKeys;
     private final RoundPlan plan;
     private final ChangeDetection.Kind kind;
     private final List<NodeFeeds> feeds = new ArrayList<>();
@@ -50,7 +50,7 @@ final class Coverage implements AutoCloseable {
             ChangeDetection detection,
             KeywiseCopier.Setup setup,
             Marks marks,
-            QuietKeys silentKeys,
+            SilentlyChangingKeys silentKeys,
             RoundPlan plan,
             Set<Integer> databases) {
         this.source = source;

@@ -34,7 +34,7 @@ final class KeyCopier {
     private final KeywiseCopier.Setup setup;
     private final Marks marks;
     private final Digests digests;
-    private final QuietKeys silentKeys;
+    private final SilentlyChangingKeys silentKeys;
     private final ReadPace pace;
     private final StuckKeys stuck;
 
@@ -43,7 +43,7 @@ final class KeyCopier {
             ValueWriter writer,
             KeywiseCopier.Setup setup,
             Marks marks,
-            QuietKeys silentKeys,
+            SilentlyChangingKeys silentKeys,
             ReadPace pace,
             StuckKeys stuck) {
         this.reader = reader;
@@ -147,7 +147,7 @@ final class KeyCopier {
         Digests.Change change = digests.put(value.key(), payload, value.expireAt(), value.toleranceMillis());
         boolean certain = switch (change) {
             case NEW, LENGTH -> true;
-            case BYTES -> QuietKeys.isString(payload);
+            case BYTES -> SilentlyChangingKeys.isString(payload);
             case EXPIRY -> value.toleranceMillis() == 0;
             case NONE, UNKNOWN -> false;
         };

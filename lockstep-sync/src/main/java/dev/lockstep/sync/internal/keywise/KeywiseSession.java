@@ -55,7 +55,7 @@ final class KeywiseSession implements AutoCloseable {
     private final SourceKeyChecks keyChecks;
     private final KeywiseRecords records;
     private final Coverage coverage;
-    private final Settlements inStepRequests;
+    private final InStepRequests inStepRequests;
 
     /** The source's databases of which the target may have keys. */
     private final Set<Integer> databases = new TreeSet<>();
@@ -88,13 +88,13 @@ final class KeywiseSession implements AutoCloseable {
         this.evictions = new Evictions(target, new CopyNotes(store, KeywiseRecords.SHARD_NUMBER));
         this.pace = new ReadPace(setup.throttle());
         this.reader = new ValueReader(source);
-        QuietKeys silentKeys = new QuietKeys(setup.heapBytes() / 32);
+        SilentlyChangingKeys silentKeys = new SilentlyChangingKeys(setup.heapBytes() / 32);
         this.writer = new ValueWriter(target, context);
         this.copier = new KeyCopier(reader, writer, setup, marks, silentKeys, pace, stuck);
         this.keyChecks = new SourceKeyChecks(source, reader, target, store, setup);
         this.records = new KeywiseRecords(target, store, context);
         this.coverage = new Coverage(source, detection, setup, marks, silentKeys, plan, databases);
-        this.inStepRequests = new Settlements(requests, plan, marks);
+        this.inStepRequests = new InStepRequests(requests, plan, marks);
     }
 
     /** Ends only by an exception. */

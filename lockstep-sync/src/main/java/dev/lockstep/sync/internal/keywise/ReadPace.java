@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.outlet.Throttle;
-import dev.lockstep.sync.internal.server.RateLimit;
+import dev.lockstep.sync.internal.server.RateLimiter;
 import java.util.concurrent.TimeUnit;
 
 /** Holds the reads to the user's rate, and chooses how many keys are read together. Confined to one thread. */
@@ -36,7 +36,7 @@ final class ReadPace {
         await(throttle.bytes(), count);
     }
 
-    private void await(RateLimit limit, long count) throws InterruptedException {
+    private void await(RateLimiter limit, long count) throws InterruptedException {
         if (count > 0) {
             waited += limit.reserve(0);
             limit.take(count);

@@ -7,7 +7,7 @@ import dev.lockstep.sync.internal.server.NoTouch;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.server.Shards;
+import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Node;
@@ -94,7 +94,7 @@ final class SourcePrimaries implements AutoCloseable {
                 primaries.put(shard.name(), primary);
             } else if (!shard.slots().isEmpty()) {
                 throw new RetryLaterException(
-                        "source shard " + shard.name() + " has no primary: " + Shards.describe(shard));
+                        "source shard " + shard.name() + " has no primary: " + ShardNodes.describe(shard));
             }
         }
         return primaries;

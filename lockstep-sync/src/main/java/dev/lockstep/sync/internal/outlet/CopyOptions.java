@@ -4,7 +4,7 @@ import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.SyncListener;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.rdb.Loss;
-import dev.lockstep.sync.internal.server.RateLimit;
+import dev.lockstep.sync.internal.server.RateLimiter;
 import dev.lockstep.topology.Deployment;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -53,7 +53,7 @@ public final class CopyOptions implements Cloneable {
 
     /** @param clock monotonic nanoseconds */
     public Throttle newThrottle(LongSupplier clock) {
-        return new Throttle(new RateLimit(keysPerSecond, clock), new RateLimit(bytesPerSecond, clock));
+        return new Throttle(new RateLimiter(keysPerSecond, clock), new RateLimiter(bytesPerSecond, clock));
     }
 
     /** This copy's subfolder of the spool folder, so that several copies can share that. */

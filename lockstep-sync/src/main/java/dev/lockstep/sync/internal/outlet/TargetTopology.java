@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.server.Shards;
+import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
@@ -27,7 +27,7 @@ final class TargetTopology {
         for (Shard shard : target.shards()) {
             if (shard.primary() == null || !shard.primary().reachable()) {
                 throw new RetryLaterException("shard " + shard.name() + " of the target has no primary that answers: "
-                        + Shards.describe(shard));
+                        + ShardNodes.describe(shard));
             }
             if (!target.isSharded() || !shard.slots().isEmpty()) {
                 primaries.put(shard.primary().address(), shard);

@@ -11,7 +11,7 @@ import dev.lockstep.sync.internal.outlet.DeploymentIdentity;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.server.Shards;
+import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.ErrorCode;
 import java.util.HashSet;
@@ -49,9 +49,9 @@ public record KnownDeployment(
 
     static KnownDeployment read(ServerAccess access, OwnKeys own) throws RetryLaterException, InterruptedException {
         Set<String> histories = new HashSet<>();
-        access.shards().forEach(shard -> histories.addAll(Shards.histories(shard)));
+        access.shards().forEach(shard -> histories.addAll(ShardNodes.histories(shard)));
         try (ServerConnection probe =
-                access.probe(Shards.primary(access.shards().get(0)).address())) {
+                access.probe(ShardNodes.primary(access.shards().get(0)).address())) {
             Reply records = probe.askOrError("HGETALL", OwnKeys.UNNAMED.records());
             if (records instanceof Reply.Failure refusal) {
                 LOG.warn(

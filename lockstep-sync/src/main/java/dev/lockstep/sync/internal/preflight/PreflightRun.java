@@ -16,7 +16,7 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
-import dev.lockstep.sync.internal.server.Shards;
+import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.source.KeyConflicts;
 import dev.lockstep.sync.internal.source.PsyncName;
@@ -65,7 +65,7 @@ public final class PreflightRun {
     /** Whether the nodes that a copy would replicate from allow that. */
     public PsyncOffer offer() throws InterruptedException {
         List<NodeAddress> nodes = source.shardsWithSlots().stream()
-                .flatMap(shard -> Shards.nodeToReplicate(shard).stream())
+                .flatMap(shard -> ShardNodes.nodeToReplicate(shard).stream())
                 .toList();
         PsyncOffer offer = PsyncOffer.of(source, nodes, psync());
         // The answer decides between PSYNC and key by key for the whole run, so an unclear one is worth a retry.

@@ -11,7 +11,7 @@ import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.server.Shards;
+import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.spool.Generation;
@@ -116,7 +116,7 @@ final class ShardCopy extends CopyThread {
 
     SyncProgress.Lane progress() {
         // Right after a start no stream has arrived, so only the primary's offset shows the lag.
-        Position written = Shards.position(access.shard(shard));
+        Position written = ShardNodes.position(access.shard(shard));
         boolean isOfOtherHistory = written != null && !written.history().equals(source.history());
         return progress.now(written == null || isOfOtherHistory ? 0 : written.offset(), phase -> {
             String missing = source.whyNothingArrives(phase);

@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.server.Shards;
+import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
@@ -60,7 +60,7 @@ record ShardNumbers(
         for (ShardRecord record : records) {
             shards.stream()
                     .filter(shard -> !matched.containsValue(shard)
-                            && Shards.histories(shard).contains(record.history()))
+                            && ShardNodes.histories(shard).contains(record.history()))
                     .findFirst()
                     .ifPresent(shard -> matched.put(record, shard));
         }

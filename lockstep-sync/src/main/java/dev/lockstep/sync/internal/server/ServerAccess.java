@@ -111,7 +111,7 @@ public final class ServerAccess implements AutoCloseable {
     public List<NodeAddress> primaries() throws RetryLaterException {
         List<NodeAddress> primaries = new ArrayList<>();
         for (Shard shard : shardsWithSlots()) {
-            primaries.add(Shards.primary(shard).address());
+            primaries.add(ShardNodes.primary(shard).address());
         }
         return primaries;
     }

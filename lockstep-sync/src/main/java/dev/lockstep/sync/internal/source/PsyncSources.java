@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.source;
 
 import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.server.Shards;
+import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
@@ -36,9 +36,9 @@ public final class PsyncSources {
                 Shard shard = source.shard(name);
                 return shard == null
                         ? null
-                        : Shards.nodeToReplicate(shard)
+                        : ShardNodes.nodeToReplicate(shard)
                                 .orElseThrow(() ->
-                                        new OperatorNeededException("no node answers: " + Shards.describe(shard)));
+                                        new OperatorNeededException("no node answers: " + ShardNodes.describe(shard)));
             }
 
             @Override

@@ -12,7 +12,7 @@ import dev.lockstep.sync.internal.outlet.Throttle;
 import dev.lockstep.sync.internal.rdb.FileSnapshot;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.rdb.RdbSplitter;
-import dev.lockstep.sync.internal.server.RateLimit;
+import dev.lockstep.sync.internal.server.RateLimiter;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.sync.internal.source.Received;
@@ -33,7 +33,7 @@ class SnapshotCopyIT {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final Throttle UNLIMITED =
-            new Throttle(new RateLimit(0, System::nanoTime), new RateLimit(0, System::nanoTime));
+            new Throttle(new RateLimiter(0, System::nanoTime), new RateLimiter(0, System::nanoTime));
     /** As many keys as there are between two marks, with the large one: a mark is the last thing that happens. */
     private static final int SMALL_KEYS = SnapshotCopy.KEYS_PER_MARK - 1;
 

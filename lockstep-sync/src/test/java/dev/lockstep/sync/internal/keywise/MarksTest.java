@@ -20,7 +20,7 @@ class MarksTest {
     private final Marks marks = new Marks(2_000, now::get);
     private final RoundPlan plan = new RoundPlan();
     private final Set<CompletableFuture<Void>> requests = new HashSet<>();
-    private final Settlements inStepRequests = new Settlements(requests, plan, marks);
+    private final InStepRequests inStepRequests = new InStepRequests(requests, plan, marks);
 
     private static DatabaseKey key(String name) {
         return DatabaseKey.of(0, ascii(name));

@@ -8,22 +8,22 @@ import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 
 /** The answer to one HTTP request. */
 @SuppressWarnings("ArrayRecordComponent") // nobody compares replies, and many requests share one body
-record Reply(int status, String type, byte[] body) {
+record HttpReply(int status, String type, byte[] body) {
 
-    static Reply text(int status, String line) {
-        return new Reply(status, "text/plain; charset=utf-8", (line + "\n").getBytes(UTF_8));
+    static HttpReply text(int status, String line) {
+        return new HttpReply(status, "text/plain; charset=utf-8", (line + "\n").getBytes(UTF_8));
     }
 
-    static Reply json(Object value) {
-        return new Reply(200, "application/json", Json.MAPPER.writeValueAsBytes(value));
+    static HttpReply json(Object value) {
+        return new HttpReply(200, "application/json", Json.MAPPER.writeValueAsBytes(value));
     }
 
     /** The meters in Prometheus' text format. Each reply has a registry of its own, so a server that is gone leaves no meter behind. */
-    static Reply metrics(MeterBinder meters) {
+    static HttpReply metrics(MeterBinder meters) {
         PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
         try {
             meters.bindTo(registry);
-            return new Reply(
+            return new HttpReply(
                     200,
                     "text/plain; version=0.0.4; charset=utf-8",
                     registry.scrape().getBytes(UTF_8));

@@ -12,9 +12,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Reads facts about a shard from its topology. Pure functions. */
-public final class Shards {
+public final class ShardNodes {
 
-    private Shards() {}
+    private ShardNodes() {}
 
     /** @throws RetryLaterException if it has none at the moment */
     public static Node primary(Shard shard) throws RetryLaterException {

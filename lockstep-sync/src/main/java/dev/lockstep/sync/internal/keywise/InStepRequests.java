@@ -8,7 +8,7 @@ import java.util.concurrent.CompletableFuture;
 /**
  * The open requests to be in step, and the round or mark for which each still waits. It serves one session, and is confined to one thread.
  */
-final class Settlements {
+final class InStepRequests {
 
     /* A request begins with a fence and a reading of the command counts. After those, each earlier change is marked, or a round is
      * requested for it. The request waits for that round, and then for the marks so far, which include the keys that the round could
@@ -34,7 +34,7 @@ final class Settlements {
     private final IdentityHashMap<CompletableFuture<Void>, Waiting> begun = new IdentityHashMap<>();
 
     /** @param requests outlive the session; other threads add to them */
-    Settlements(Set<CompletableFuture<Void>> requests, RoundPlan plan, Marks marks) {
+    InStepRequests(Set<CompletableFuture<Void>> requests, RoundPlan plan, Marks marks) {
         this.requests = requests;
         this.plan = plan;
         this.marks = marks;

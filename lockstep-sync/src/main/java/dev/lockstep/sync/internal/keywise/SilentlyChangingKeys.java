@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * The keys that can change without a report of a feed: streams and HyperLogLogs. When the source's command counts show such a change, the
  * copy reads these keys, and needs no round. Confined to one thread.
  */
-final class QuietKeys {
+final class SilentlyChangingKeys {
 
     private static final int OVERHEAD = 150;
     private static final int STRING = 0;
@@ -34,7 +34,7 @@ final class QuietKeys {
     private final Set<Unreported> incomplete = new HashSet<>();
     private long bytes;
 
-    QuietKeys(long mostBytes) {
+    SilentlyChangingKeys(long mostBytes) {
         this.mostBytes = mostBytes;
     }
 

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.server;
 import java.util.function.LongSupplier;
 
 /** Limits a rate per second, by making the caller wait. Thread-safe. */
-public final class RateLimit {
+public final class RateLimiter {
 
     private static final long SECOND = 1_000_000_000;
     private static final long MILLI = 1_000_000;
@@ -19,7 +19,7 @@ public final class RateLimit {
      * @param perSecond 0 for no limit
      * @param clock monotonic nanoseconds
      */
-    public RateLimit(long perSecond, LongSupplier clock) {
+    public RateLimiter(long perSecond, LongSupplier clock) {
         this.perSecond = perSecond;
         this.clock = clock;
     }
