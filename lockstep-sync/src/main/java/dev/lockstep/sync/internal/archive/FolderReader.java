@@ -16,7 +16,10 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Reads the head, the moments and the indexes of a backup, and compares them with the list in the head. Of data it reads only ends. */
+/**
+ * Reads the head, the moments and the indexes of a backup, and compares them with the list in the head. It reads only the last bytes
+ * of a file of data.
+ */
 final class FolderReader {
 
     /**

@@ -82,7 +82,7 @@ final class Tidying {
         pass.delete(false);
     }
 
-    /** One reading of the folder. The other fields are set before it, so they never allow more than the files bear out. */
+    /** One reading of the folder. The other fields are set first, so that none of them is newer than that reading. */
     private final class Pass {
         private final Instant horizon = horizon();
         private final Serial open = log.firstOpenFile();

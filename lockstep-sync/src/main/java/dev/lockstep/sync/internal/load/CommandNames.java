@@ -16,7 +16,7 @@ import java.util.Set;
 /** Asks the target for the true names of the commands that the source of the files had renamed. Confined to one thread. */
 final class CommandNames {
 
-    /** Servers write these by themselves, always under their true names. So a renamed one is not genuine. */
+    /** Servers write these by themselves, always under their true names. So no other name is resolved to them. */
     private static final Set<ReplicatedCommand> FRAME =
             Set.of(ReplicatedCommand.MULTI, ReplicatedCommand.EXEC, ReplicatedCommand.SELECT);
 
@@ -32,11 +32,11 @@ final class CommandNames {
         if (ReplicatedCommand.of(words) != null) {
             return words;
         }
-        String known = trueName(words);
-        if (known.equalsIgnoreCase(words.name())) {
+        String trueName = trueName(words);
+        if (trueName.equalsIgnoreCase(words.name())) {
             return words;
         }
-        CommandWords named = words.with(0, ascii(known));
+        CommandWords named = words.with(0, ascii(trueName));
         ReplicatedCommand command = ReplicatedCommand.of(named);
         return command == null || FRAME.contains(command) ? words : named;
     }
@@ -46,21 +46,21 @@ final class CommandNames {
         Map<String, byte[]> shared = new HashMap<>();
         for (String secret : secretNames) {
             CommandWords words = CommandWords.of(secret);
-            String known = trueName(words);
-            if (!known.equalsIgnoreCase(secret)) {
-                shared.put(known.toUpperCase(Locale.ROOT), words.bytes(0));
+            String trueName = trueName(words);
+            if (!trueName.equalsIgnoreCase(secret)) {
+                shared.put(trueName.toUpperCase(Locale.ROOT), words.bytes(0));
             }
         }
         return shared;
     }
 
     private String trueName(CommandWords words) throws RetryLaterException, InterruptedException {
-        String known = trueNames.get(words.name());
-        if (known == null) {
+        String trueName = trueNames.get(words.name());
+        if (trueName == null) {
             Reply info = target.askOrError(CommandWords.of(ascii("COMMAND"), ascii("INFO"), words.bytes(0)));
-            known = Objects.requireNonNullElse(info.element(0).element(0).string(), words.name());
-            trueNames.put(words.name(), known);
+            trueName = Objects.requireNonNullElse(info.element(0).element(0).string(), words.name());
+            trueNames.put(words.name(), trueName);
         }
-        return known;
+        return trueName;
     }
 }

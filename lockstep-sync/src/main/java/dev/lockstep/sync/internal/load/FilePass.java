@@ -37,7 +37,10 @@ final class FilePass {
             @Nullable KeptKeys kept,
             boolean mayLackKeys) {}
 
-    /** Ends a check that skips Lockstep's own keys when a command needs one: a copy builds large values there. The check is repeated with them. */
+    /**
+     * A command reads one of the keys in which a copy builds large values. A load usually skips those, so the check must be repeated
+     * with them.
+     */
     static final class PartsNeeded extends RuntimeException {}
 
     private final Target target;

@@ -32,7 +32,7 @@ final class LoadReport {
         reportProgress();
     }
 
-    /** Returns whether it has told the listener, which is a good time for other checks too. */
+    /** Returns whether it has called the listener, which is a good time for other checks too. */
     boolean advance(long bytes) throws InterruptedException {
         done += bytes;
         if (System.nanoTime() - reportedAt < REPORT_EVERY_NANOS) {
