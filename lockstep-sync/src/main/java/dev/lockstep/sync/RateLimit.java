@@ -1,5 +1,6 @@
 package dev.lockstep.sync;
 
+import dev.lockstep.sync.internal.server.RateLimiter;
 import java.util.function.LongSupplier;
 
 /**
@@ -10,11 +11,11 @@ import java.util.function.LongSupplier;
 @Deprecated
 public final class RateLimit {
 
-    private final dev.lockstep.sync.internal.server.RateLimiter limit;
+    private final RateLimiter limit;
 
     /** @param clock monotonic nanoseconds */
     public RateLimit(long perSecond, LongSupplier clock) {
-        limit = new dev.lockstep.sync.internal.server.RateLimiter(perSecond, clock);
+        limit = new RateLimiter(perSecond, clock);
     }
 
     /** Takes so many permits, and waits for their turn. */

@@ -162,9 +162,7 @@ final class Coverage implements AutoCloseable {
         return areFeedsTrusted() && counts.stream().allMatch(CommandCounts::areKnown);
     }
 
-    /**
-     * As {@link #seesAllChanges}, and the source's settings confirm it. Events that never failed may still be on for some commands only.
-     */
+    /** As {@link #seesAllChanges}, and the source's settings confirm it. Otherwise events may be on for some commands only. */
     boolean provablySeesAllChanges() {
         return certain && seesAllChanges();
     }

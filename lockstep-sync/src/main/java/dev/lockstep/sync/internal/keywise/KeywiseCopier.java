@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
 /** The copy key by key of a whole source, on one thread. */
 public final class KeywiseCopier extends CopyThread implements SourceCopier {
 
-    /* One thread reads and writes for all shards. So the values of a key arrive in the source's order, wherever its slot moves. Each session
-     * begins with a round. */
+    /* One thread reads and writes for all shards. So the values of a key arrive in the source's order, wherever its slot moves. Each
+     * session begins with a round. */
 
     private static final long MOST_MARK_BYTES = 256L << 20;
 
@@ -97,9 +97,9 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     }
 
     /**
-     * Tests {@link #whenInStep} for a caller who gives up after this bound. A round may take longer than any bound, so the next caller takes
-     * over a request that was given up. If that request was completed between the two calls, the answer may be stale, and only a caller
-     * who polls gets it.
+     * Tests {@link #whenInStep} for a caller who gives up after this bound. A round may take longer than any bound, so the next caller
+     * takes over a request that was given up. If that request was completed between the two calls, the answer may be stale, and only a
+     * caller who polls gets it.
      */
     @Override
     public synchronized BooleanSupplier inStep(Duration bound) {

@@ -227,8 +227,7 @@ final class KeywiseSession implements AutoCloseable {
         outcome.unread().forEach(key -> marks.postpone(key, null));
         audit(outcome.changed());
         if (current.isDone()) {
-            // The round misses a key that is renamed or flushed meanwhile. Waiting callers must wait for that change
-            // too.
+            // The round misses a key that is renamed or flushed meanwhile, so callers must wait for that too.
             coverage.fence();
             pollSource();
             endRound(current.metAllKeys(coverage.areFeedsTrusted()));

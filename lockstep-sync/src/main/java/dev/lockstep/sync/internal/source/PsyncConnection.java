@@ -115,10 +115,10 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         return !owner.isCurrent(this);
     }
 
-    void opened(ServerLink opened) {
-        link = opened;
+    void opened(ServerLink newLink) {
+        link = newLink;
         if (isOver()) {
-            opened.close();
+            newLink.close();
             return;
         }
         tick();
