@@ -1,6 +1,7 @@
 package dev.lockstep.drill.internal.client;
 
 import dev.lockstep.drill.DrillSettings;
+import dev.lockstep.drill.internal.faults.Daemons;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -23,9 +24,7 @@ final class ClientRun implements AutoCloseable {
             Workload workload = new Workload(actor, crew, keyspace, seed);
             ActorLoop worker = new ActorLoop(actor, workload, subject, tally, clock, period);
             workers.add(worker);
-            Thread thread = new Thread(worker, "drill-" + subject.name() + "-" + actor.thread());
-            thread.setDaemon(true);
-            threads.add(thread);
+            threads.add(Daemons.create("drill-" + subject.name() + "-" + actor.thread(), worker));
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.lockstep.drill.internal.copy;
 
+import dev.lockstep.drill.internal.faults.Daemons;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -107,9 +108,7 @@ final class Copier implements AutoCloseable {
             Writer writer = new OutputStreamWriter(next.getOutputStream(), StandardCharsets.UTF_8);
             writer.write(String.join("\n", input.get()) + "\n" + (loss == Loss.ACCEPTED) + "\n");
             writer.flush(); // stays open, because the copier ends when its input does
-            Thread reading = new Thread(() -> read(next), "drill-copier");
-            reading.setDaemon(true);
-            reading.start();
+            Daemons.start("drill-copier", () -> read(next));
         } catch (IOException e) {
             throw new UncheckedIOException("The copier cannot be started", e);
         }
@@ -154,9 +153,7 @@ final class Copier implements AutoCloseable {
             endings.accept(new Ending(code != CopierMain.CANNOT_BEGIN, last + " (exit code " + code + ")"));
         }
         if (wanted && ++ended < MOST_ENDINGS) {
-            Thread again = new Thread(this::startAgain, "drill-copier");
-            again.setDaemon(true);
-            again.start();
+            Daemons.start("drill-copier", this::startAgain);
         }
     }
 

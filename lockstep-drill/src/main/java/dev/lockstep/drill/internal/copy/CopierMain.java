@@ -1,5 +1,6 @@
 package dev.lockstep.drill.internal.copy;
 
+import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncListener;
@@ -43,9 +44,7 @@ final class CopierMain {
         Deployment target = Deployment.parse(Objects.requireNonNull(input.readLine()));
         Path spool = Path.of(Objects.requireNonNull(input.readLine()));
         boolean acceptsLoss = Boolean.parseBoolean(input.readLine());
-        Thread parent = new Thread(() -> endWith(input), "drill-parent");
-        parent.setDaemon(true);
-        parent.start();
+        Daemons.start("drill-parent", () -> endWith(input));
         SyncListener listener = new SyncListener() {
             @Override
             public void keyByKey(String how) {

@@ -6,6 +6,7 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.LockstepListener;
 import dev.lockstep.client.LostWrites;
 import dev.lockstep.client.NotSentException;
+import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.drill.internal.faults.Waiter;
 import dev.lockstep.topology.TopologyException;
 import io.lettuce.core.RedisCommandExecutionException;
@@ -49,7 +50,7 @@ final class CopyWriter implements AutoCloseable {
     private final int rate;
     private final Waiter waiter;
     private final Map<String, Exclusive<String, String>> exclusives = new HashMap<>();
-    private @Nullable Thread thread;
+    private final Thread thread = Daemons.create("drill-writer", this::write);
     private volatile boolean stopped;
     private volatile boolean behind;
     private volatile boolean mayHaveLost;
@@ -111,10 +112,7 @@ final class CopyWriter implements AutoCloseable {
     }
 
     void start() {
-        Thread writing = new Thread(this::write, "drill-writer");
-        writing.setDaemon(true);
-        thread = writing;
-        writing.start();
+        thread.start();
     }
 
     private void write() {
@@ -279,7 +277,7 @@ final class CopyWriter implements AutoCloseable {
         batchPermit.acquire();
     }
 
-    /** Resumes after {@link #rest}. */
+    /** Resumes after {@link #pause}. */
     void resume() {
         batchPermit.release();
     }
@@ -287,10 +285,7 @@ final class CopyWriter implements AutoCloseable {
     /** Stops, and returns when every write has an outcome, even if that is "unknown". */
     void stop() throws InterruptedException {
         stopped = true;
-        Thread writing = thread;
-        if (writing != null) {
-            writing.join();
-        }
+        thread.join();
         RuntimeException why = failure;
         if (why != null) {
             throw new IllegalStateException("The writer failed: " + why, why);

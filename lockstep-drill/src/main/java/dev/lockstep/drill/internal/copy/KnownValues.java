@@ -1,6 +1,7 @@
 package dev.lockstep.drill.internal.copy;
 
 import dev.lockstep.drill.CopyResult;
+import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
 import java.util.ArrayList;
@@ -29,11 +30,8 @@ final class KnownValues implements AutoCloseable {
 
     private final boolean mayGoBack;
     private final AtomicLong written = new AtomicLong();
-    private final ScheduledExecutorService reader = Executors.newSingleThreadScheduledExecutor(task -> {
-        Thread thread = new Thread(task, "drill-reader");
-        thread.setDaemon(true);
-        return thread;
-    });
+    private final ScheduledExecutorService reader =
+            Executors.newSingleThreadScheduledExecutor(task -> Daemons.create("drill-reader", task));
     private final String[] shown = new String[KEYS];
     private final long[] latest = new long[KEYS];
     private final List<String> wrong = new ArrayList<>();

@@ -7,6 +7,7 @@ import dev.lockstep.drill.internal.database.CacheHistory.Lapse;
 import dev.lockstep.drill.internal.database.CacheHistory.Part;
 import dev.lockstep.drill.internal.database.CacheHistory.Read;
 import dev.lockstep.drill.internal.database.CachedSubject.Promise;
+import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.drill.internal.faults.Waiter;
 import dev.lockstep.drill.internal.report.Words;
 import io.lettuce.core.resource.ClientResources;
@@ -188,21 +189,18 @@ final class CacheRun {
                 (threads.size() * DatabaseWorkload.PODS + pod) * 0.618 % 1; // uneven, so that some transactions overlap
         Semaphore hurry = new Semaphore(0);
         hurries.add(hurry);
-        Thread thread = new Thread(
-                () -> {
-                    CallPace pace = new CallPace(clock, perSecond, offset);
-                    try {
-                        while (!stopped) {
-                            pace.await(hurry);
-                            call.make();
-                        }
-                    } catch (InterruptedException e) {
-                        // The drill is over.
-                    }
-                },
-                "drill-" + subject.prefix() + "-pod" + pod + "-" + threads.size());
-        thread.setDaemon(true);
-        threads.add(thread);
+        String name = "drill-" + subject.prefix() + "-pod" + pod + "-" + threads.size();
+        threads.add(Daemons.create(name, () -> {
+            CallPace pace = new CallPace(clock, perSecond, offset);
+            try {
+                while (!stopped) {
+                    pace.await(hurry);
+                    call.make();
+                }
+            } catch (InterruptedException e) {
+                // The drill is over.
+            }
+        }));
     }
 
     /** What went wrong, in a few words. */

@@ -1,5 +1,6 @@
 package dev.lockstep.drill.internal.database;
 
+import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.drill.internal.faults.LettuceConnections;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.resource.ClientResources;
@@ -16,17 +17,14 @@ final class KeyDeleter implements AutoCloseable {
     /** @param prefixes the key prefix of each cache */
     KeyDeleter(String redis, List<String> prefixes, DatabaseWorkload workload, LongSupplier clock) {
         connections = LettuceConnections.open(redis, UsualCaching.TIMEOUT, ClientResources.create());
-        thread = new Thread(
-                () -> {
-                    int perSecond = DatabaseWorkload.DELETIONS_PER_SECOND * prefixes.size();
-                    CallPace pace = new CallPace(clock, perSecond, 0);
-                    while (!stopped) {
-                        pace.await();
-                        delete(CacheKind.key(prefixes.get(workload.cache(prefixes.size())), workload.row()));
-                    }
-                },
-                "drill-meddler");
-        thread.setDaemon(true);
+        thread = Daemons.create("drill-meddler", () -> {
+            int perSecond = DatabaseWorkload.DELETIONS_PER_SECOND * prefixes.size();
+            CallPace pace = new CallPace(clock, perSecond, 0);
+            while (!stopped) {
+                pace.await();
+                delete(CacheKind.key(prefixes.get(workload.cache(prefixes.size())), workload.row()));
+            }
+        });
     }
 
     private void delete(String key) {

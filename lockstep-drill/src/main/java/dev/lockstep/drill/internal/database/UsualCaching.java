@@ -1,5 +1,6 @@
 package dev.lockstep.drill.internal.database;
 
+import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.drill.internal.faults.LettuceConnections;
 import io.lettuce.core.KeyValue;
 import io.lettuce.core.RedisException;
@@ -32,11 +33,8 @@ final class UsualCaching implements Caching {
     private final boolean twice;
     private final LettuceConnections connections;
     private final LongAdder hits = new LongAdder();
-    private final ScheduledExecutorService later = Executors.newScheduledThreadPool(4, task -> {
-        Thread thread = new Thread(task, "drill-second-deletion");
-        thread.setDaemon(true);
-        return thread;
-    });
+    private final ScheduledExecutorService later =
+            Executors.newScheduledThreadPool(4, task -> Daemons.create("drill-second-deletion", task));
 
     /** @param twice whether to delete before the commit, after it, and once more some time later */
     UsualCaching(ProcessSetup setup, boolean twice) {

@@ -105,11 +105,7 @@ final class FaultRun {
 
     /** Runs slow work on its own thread, so that it does not hold up other faults. Returns a healing that does nothing. */
     Runnable inBackground(Runnable work) {
-        background = CompletableFuture.runAsync(work, task -> {
-            Thread thread = new Thread(task, "drill-fault");
-            thread.setDaemon(true);
-            thread.start();
-        });
+        background = CompletableFuture.runAsync(work, task -> Daemons.start("drill-fault", task));
         return () -> {};
     }
 

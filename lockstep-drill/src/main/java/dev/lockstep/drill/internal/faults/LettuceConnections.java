@@ -10,6 +10,7 @@ import io.lettuce.core.ReadFrom;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.TimeoutOptions;
+import io.lettuce.core.api.StatefulConnection;
 import io.lettuce.core.api.sync.RedisCommands;
 import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.cluster.ClusterTopologyRefreshOptions;
@@ -42,6 +43,8 @@ public record LettuceConnections(
         Runnable end) {
 
     private static final String CLUSTER = "redis-cluster:";
+    private static final String TWO_CONNECTIONS =
+            "one connection with ReadFrom.MASTER and one with ReadFrom.REPLICA_PREFERRED";
     private static final Duration REFRESH = Duration.ofSeconds(5);
 
     /**
@@ -49,30 +52,19 @@ public record LettuceConnections(
      * @param resources are shut down together with the connections, and also if connecting fails
      */
     public static LettuceConnections open(String uri, Duration timeout, ClientResources resources) {
-        try {
-            return uri.startsWith(CLUSTER) ? cluster(uri, timeout, resources) : sentinel(uri, timeout, resources);
-        } catch (RuntimeException e) {
-            shutdown(resources);
-            throw e;
-        }
+        return uri.startsWith(CLUSTER) ? cluster(uri, timeout, resources) : sentinel(uri, timeout, resources);
     }
 
     /** As {@link #open}, for one address, or for two of which the second leads to replicas. */
     public static LettuceConnections behind(
             DrillEndpoint endpoint, List<String> addresses, Duration timeout, ClientResources resources) {
         RedisClient client = RedisClient.create(resources);
-        Runnable end = () -> {
-            shutdown(client);
-            shutdown(resources);
-        };
+        Runnable end = () -> shutdown(client, resources);
         try {
             List<RedisURI> uris = addresses.stream().map(RedisURI::create).toList();
             uris.forEach(uri -> uri.setTimeout(timeout));
             ClientOptions.Builder options = ClientOptions.builder().timeoutOptions(TimeoutOptions.enabled(timeout));
-            List<String> settings = new ArrayList<>(List.of(
-                    "RedisClient, one connection to each address",
-                    "timeout " + Words.duration(timeout),
-                    "TimeoutOptions.enabled"));
+            List<String> settings = settings(timeout, "RedisClient, one connection to each address");
             if (EndpointModel.of(endpoint.id()).kind() == EndpointKind.TWEMPROXY) {
                 options.protocolVersion(ProtocolVersion.RESP2)
                         .maintNotificationsConfig(MaintNotificationsConfig.disabled());
@@ -104,21 +96,11 @@ public record LettuceConnections(
             StatefulRedisMasterReplicaConnection<String, String> replicas =
                     MasterReplica.connect(client, StringCodec.UTF8, uri);
             replicas.setReadFrom(ReadFrom.REPLICA_PREFERRED);
+            List<String> settings = settings(primary.getTimeout(), "MasterReplica.connect, " + TWO_CONNECTIONS);
             return new LettuceConnections(
-                    primary.sync(),
-                    replicas.sync(),
-                    List.of(
-                            "MasterReplica.connect, one connection with ReadFrom.MASTER and one with ReadFrom.REPLICA_PREFERRED",
-                            "timeout " + Words.duration(primary.getTimeout()),
-                            "TimeoutOptions.enabled"),
-                    () -> {
-                        primary.close();
-                        replicas.close();
-                        shutdown(client);
-                        shutdown(resources);
-                    });
+                    primary.sync(), replicas.sync(), settings, () -> shutdown(client, resources, primary, replicas));
         } catch (RuntimeException e) {
-            shutdown(client);
+            shutdown(client, resources);
             throw e;
         }
     }
@@ -138,32 +120,30 @@ public record LettuceConnections(
             primary.setReadFrom(ReadFrom.MASTER);
             StatefulRedisClusterConnection<String, String> replicas = client.connect(StringCodec.UTF8);
             replicas.setReadFrom(ReadFrom.REPLICA_PREFERRED);
+            List<String> settings = settings(
+                    primary.getTimeout(),
+                    "RedisClusterClient, " + TWO_CONNECTIONS,
+                    "topology refresh every " + Words.duration(REFRESH)
+                            + " and by every adaptive trigger (its default)");
             return new LettuceConnections(
-                    primary.sync(),
-                    replicas.sync(),
-                    List.of(
-                            "RedisClusterClient, one connection with ReadFrom.MASTER and one with ReadFrom.REPLICA_PREFERRED",
-                            "topology refresh every " + Words.duration(REFRESH)
-                                    + " and by every adaptive trigger (its default)",
-                            "timeout " + Words.duration(primary.getTimeout()),
-                            "TimeoutOptions.enabled"),
-                    () -> {
-                        primary.close();
-                        replicas.close();
-                        shutdown(client);
-                        shutdown(resources);
-                    });
+                    primary.sync(), replicas.sync(), settings, () -> shutdown(client, resources, primary, replicas));
         } catch (RuntimeException e) {
-            shutdown(client);
+            shutdown(client, resources);
             throw e;
         }
     }
 
-    private static void shutdown(AbstractRedisClient client) {
-        client.shutdown(Duration.ZERO, Duration.ofSeconds(2));
+    private static List<String> settings(Duration timeout, String... first) {
+        List<String> settings = new ArrayList<>(List.of(first));
+        settings.add("timeout " + Words.duration(timeout));
+        settings.add("TimeoutOptions.enabled");
+        return settings;
     }
 
-    private static void shutdown(ClientResources resources) {
+    private static void shutdown(
+            AbstractRedisClient client, ClientResources resources, StatefulConnection<?, ?>... connections) {
+        List.of(connections).forEach(StatefulConnection::close);
+        client.shutdown(Duration.ZERO, Duration.ofSeconds(2));
         // Without the quiet period, a cluster client that is refreshing its topology would complain.
         resources.shutdown(200, 2_000, TimeUnit.MILLISECONDS).awaitUninterruptibly(5, TimeUnit.SECONDS);
     }

@@ -49,9 +49,7 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
             process.close();
             throw new UncheckedIOException("A pod cannot be started", e);
         }
-        Thread listening = new Thread(this::listen, "drill-pod" + number);
-        listening.setDaemon(true);
-        listening.start();
+        Daemons.start("drill-pod" + number, this::listen);
     }
 
     /** The JVM's own messages must stay off stdout. The clients get the system properties that they would have had here. */

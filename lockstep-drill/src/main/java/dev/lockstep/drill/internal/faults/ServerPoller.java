@@ -62,12 +62,7 @@ public final class ServerPoller implements AutoCloseable {
     }
 
     private void start(String server, Runnable asking) {
-        threads.computeIfAbsent(server, name -> {
-            Thread thread = new Thread(asking, "drill-watch-" + name);
-            thread.setDaemon(true);
-            thread.start();
-            return thread;
-        });
+        threads.computeIfAbsent(server, name -> Daemons.start("drill-watch-" + name, asking));
     }
 
     private void pollRole(LocalServer node) {

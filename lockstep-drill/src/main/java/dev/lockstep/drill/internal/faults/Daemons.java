@@ -1,0 +1,20 @@
+package dev.lockstep.drill.internal.faults;
+
+/** Makes the threads of a drill, which must not keep their JVM alive. */
+public final class Daemons {
+
+    private Daemons() {}
+
+    /** The thread is not started yet. */
+    public static Thread create(String name, Runnable work) {
+        Thread thread = new Thread(work, name);
+        thread.setDaemon(true);
+        return thread;
+    }
+
+    public static Thread start(String name, Runnable work) {
+        Thread thread = create(name, work);
+        thread.start();
+        return thread;
+    }
+}
