@@ -99,16 +99,8 @@ final class ActorLoop implements Runnable {
                 yield next.value();
             }
             case INCREMENT -> session.increment(key.name());
-            case APPEND -> {
-                session.append(key.name(), String.valueOf(next.value()));
-                yield next.value();
-            }
-            case APPEND_DURABLE -> {
-                session.appendDurably(key.name(), String.valueOf(next.value()));
-                yield next.value();
-            }
-            case APPEND_TO_ONE -> {
-                session.appendToOne(key.name(), String.valueOf(next.value()));
+            case APPEND, APPEND_DURABLE, APPEND_TO_ONE -> {
+                session.append(key.name(), String.valueOf(next.value()), next.op());
                 yield next.value();
             }
             case READ_PRIMARY, READ_REPLICA, READ_SESSION, READ_BOUNDED, READ_NEAR, READ_NEAR_BOUNDED ->

@@ -22,6 +22,9 @@ record ClientReports(
         Map<Promise, String> unkept)
         implements Serializable {
 
+    /** Of a client that reports nothing. */
+    static final ClientReports NONE = new ClientReports(List.of(), Map.of(), List.of(), false, Map.of());
+
     record Emptied(long at, int shard) implements Serializable {}
 
     ClientReports {

@@ -65,9 +65,8 @@ final class ClientRun implements AutoCloseable {
     ClientRecord record() {
         List<RecordedCall> calls = new ArrayList<>();
         workers.forEach(worker -> calls.addAll(worker.calls()));
-        ClientReports reports = new ClientReports(
-                subject.rollbacks(), subject.lost(), subject.emptied(), subject.asksForReplicas(), subject.unkept());
-        return new ClientRecord(subject.name(), subject.settings(), keys(), calls, reports, subject.readsByReplica());
+        return new ClientRecord(
+                subject.name(), subject.settings(), keys(), calls, subject.reports(), subject.readsByReplica());
     }
 
     /** The keys that this client uses. */

@@ -6,8 +6,12 @@ import dev.lockstep.topology.internal.ErrorReplies;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.cluster.api.sync.RedisClusterCommands;
+import io.lettuce.core.metrics.CommandLatencyRecorder;
+import io.lettuce.core.protocol.CommandType;
 import io.lettuce.core.resource.ClientResources;
+import java.net.InetSocketAddress;
 import java.util.List;
+import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,13 +20,20 @@ import org.jspecify.annotations.Nullable;
  */
 final class LettuceSubject implements Subject {
     private final LettuceConnections connections;
-    private final ReplicaReadCount reads;
+    private final LongAdder replicaReads = new LongAdder();
     private final boolean behindAddress;
 
     LettuceSubject(Context context) {
-        this.reads = new ReplicaReadCount(context.primaryPort());
-        ClientResources resources =
-                ClientResources.builder().commandLatencyRecorder(reads).build();
+        CommandLatencyRecorder countsReplicaReads = (local, remote, command, firstResponse, completion) -> {
+            if (command == CommandType.GET
+                    && remote instanceof InetSocketAddress address
+                    && !context.primaryPort().test(address.getPort())) {
+                replicaReads.increment();
+            }
+        };
+        ClientResources resources = ClientResources.builder()
+                .commandLatencyRecorder(countsReplicaReads)
+                .build();
         DrillEndpoint endpoint = context.endpoint();
         this.behindAddress = endpoint != null;
         this.connections = endpoint == null
@@ -65,7 +76,7 @@ final class LettuceSubject implements Subject {
         }
 
         @Override
-        public void append(String key, String element) {
+        public void append(String key, String element, Op how) {
             primary.rpush(key, element);
         }
     }
@@ -91,13 +102,13 @@ final class LettuceSubject implements Subject {
     }
 
     @Override
-    public List<ReportedRollback> rollbacks() {
-        return List.of();
+    public ClientReports reports() {
+        return ClientReports.NONE;
     }
 
     @Override
     public long readsByReplica() {
-        return behindAddress ? -1 : reads.count(); // a port does not tell which node is behind it
+        return behindAddress ? -1 : replicaReads.sum(); // a port does not tell which node is behind it
     }
 
     @Override

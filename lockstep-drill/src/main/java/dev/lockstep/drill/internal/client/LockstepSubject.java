@@ -46,14 +46,13 @@ final class LockstepSubject implements Subject {
     private final Context context;
     private final Lockstep cache;
     private final Map<Promise, String> unkept;
-    private final RollbackLog rollbackLog;
+    private final RollbackLog rollbackLog = new RollbackLog();
     private final NearCache<String, String> shared;
     private final Map<String, Long> lost = new ConcurrentHashMap<>();
     private final List<ClientReports.Emptied> emptied = new CopyOnWriteArrayList<>();
 
     LockstepSubject(Context context) {
         this.context = context;
-        this.rollbackLog = new RollbackLog();
         Deployment deployment = Deployment.parse(context.uri()).toBuilder()
                 .seeds(context.uris().stream()
                         .flatMap(uri -> Deployment.parse(uri).seeds().stream())
@@ -150,16 +149,6 @@ final class LockstepSubject implements Subject {
         }
 
         @Override
-        public void appendDurably(String key, String element) {
-            durable.sync().rpush(key, element);
-        }
-
-        @Override
-        public void appendToOne(String key, String element) {
-            toOne.sync().rpush(key, element);
-        }
-
-        @Override
         public void set(String key, String value) {
             primary.sync().set(key, value);
         }
@@ -183,8 +172,13 @@ final class LockstepSubject implements Subject {
         }
 
         @Override
-        public void append(String key, String element) {
-            primary.sync().rpush(key, element);
+        public void append(String key, String element, Op how) {
+            View<String, String> view = switch (how) {
+                case APPEND_DURABLE -> durable;
+                case APPEND_TO_ONE -> toOne;
+                default -> primary;
+            };
+            view.sync().rpush(key, element);
         }
     }
 
@@ -225,29 +219,14 @@ final class LockstepSubject implements Subject {
         return LettuceSubject.lettuceOutcome(failure);
     }
 
-    @Override
-    public boolean asksForReplicas() {
+    /** Whether the client can make durable writes, and reports when too few replicas hold one. */
+    private boolean asksForReplicas() {
         return !unkept.containsKey(Promise.DURABLE_WRITES);
     }
 
     @Override
-    public Map<Promise, String> unkept() {
-        return unkept;
-    }
-
-    @Override
-    public List<ReportedRollback> rollbacks() {
-        return rollbackLog.all();
-    }
-
-    @Override
-    public Map<String, Long> lost() {
-        return Map.copyOf(lost);
-    }
-
-    @Override
-    public List<ClientReports.Emptied> emptied() {
-        return List.copyOf(emptied);
+    public ClientReports reports() {
+        return new ClientReports(rollbackLog.all(), lost, emptied, asksForReplicas(), unkept);
     }
 
     @Override

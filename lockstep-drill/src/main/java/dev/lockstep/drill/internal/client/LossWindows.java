@@ -27,15 +27,14 @@ final class LossWindows {
      * the new primary was seen, which is about 2 s after the old one failed. */
     private static final long GOSSIP_NANOS = 3_000_000_000L;
 
-    private record Window(int shard, long changeBegan, long from, long to) {}
+    private record Window(PrimaryChange change, long from, long to) {}
 
     private final Placement placement;
-    private final List<PrimaryChange> changes;
     private final List<Window> windows = new ArrayList<>();
 
     LossWindows(ClientHistory history) {
         this.placement = history.placement();
-        this.changes = history.changes();
+        List<PrimaryChange> changes = history.changes();
         if (changes.isEmpty()) {
             return;
         }
@@ -73,7 +72,7 @@ final class LossWindows {
                 }
             }
             long delivered = history.pauses().afterRunning(to, MARGIN_NANOS);
-            windows.add(new Window(change.shard(), change.before(), from, Math.max(proven, delivered)));
+            windows.add(new Window(change, from, Math.max(proven, delivered)));
         }
     }
 
@@ -89,10 +88,11 @@ final class LossWindows {
     /** Whether a write to this slot that was present at {@code confirmed} may be gone for a read that ends at {@code readEnds}. */
     boolean mayBeLost(int slot, long confirmed, long readEnds) {
         for (Window window : windows) {
-            if (window.changeBegan <= readEnds
+            PrimaryChange change = window.change;
+            if (change.before() <= readEnds
                     && confirmed <= window.to
-                    && placement.mayHold(window.shard, slot, Math.max(confirmed, window.changeBegan), window.to)
-                    && window.from < Math.max(confirmed, placement.arrival(window.shard, slot, window.to))) {
+                    && placement.mayHold(change.shard(), slot, Math.max(confirmed, change.before()), window.to)
+                    && window.from < Math.max(confirmed, placement.arrival(change.shard(), slot, window.to))) {
                 return true;
             }
         }
@@ -104,13 +104,8 @@ final class LossWindows {
      * still take it. For a shard whose slots do not move.
      */
     boolean fellIntoFailover(RecordedCall write) {
-        for (int i = 0; i < changes.size(); i++) {
-            if (windows.get(i).from < write.returned()
-                    && write.invoked() <= changes.get(i).over()) {
-                return true;
-            }
-        }
-        return false;
+        return windows.stream()
+                .anyMatch(window -> window.from < write.returned() && write.invoked() <= window.change.over());
     }
 
     /** By when every node has heard that the move is over. */
@@ -125,14 +120,14 @@ final class LossWindows {
     boolean mayBeUndone(int slot, long confirmed, long readEnds) {
         for (Placement.Move move : placement.moves()) {
             if (move.slots().contains(slot) && move.began() <= readEnds) {
-                for (int i = 0; i < changes.size(); i++) {
-                    PrimaryChange change = changes.get(i);
+                for (Window window : windows) {
+                    PrimaryChange change = window.change;
                     boolean concerned = change.shard() == move.from() || change.shard() == move.to();
                     boolean overlaps = change.after() >= move.began() && change.before() <= knownToAll(move);
                     if (concerned
                             && overlaps
                             && change.before() <= readEnds
-                            && confirmed <= Math.max(windows.get(i).to, move.ended())) {
+                            && confirmed <= Math.max(window.to, move.ended())) {
                         return true;
                     }
                 }

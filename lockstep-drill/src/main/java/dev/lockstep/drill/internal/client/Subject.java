@@ -1,10 +1,8 @@
 package dev.lockstep.drill.internal.client;
 
 import dev.lockstep.drill.DrillEndpoint;
-import dev.lockstep.topology.Promise;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.function.IntPredicate;
 import java.util.function.LongSupplier;
 import java.util.function.ToIntFunction;
@@ -52,28 +50,8 @@ interface Subject extends AutoCloseable {
     /** Classifies a failed call. */
     CallOutcome outcome(RuntimeException failure);
 
-    /** Whether the client can make durable writes, and reports when too few replicas hold one. */
-    default boolean asksForReplicas() {
-        return false;
-    }
-
-    /** The promises that the client declined at its start, each with its reason. */
-    default Map<Promise, String> unkept() {
-        return Map.of();
-    }
-
-    /** The rollbacks that the client reported to its sessions. */
-    List<ReportedRollback> rollbacks();
-
-    /** How many acknowledged writes to each key the client reported as lost; empty if it reported none. */
-    default Map<String, Long> lost() {
-        return Map.of();
-    }
-
-    /** The client's reports that a shard may have lost even what all its replicas held. */
-    default List<ClientReports.Emptied> emptied() {
-        return List.of();
-    }
+    /** What the client has reported until now, besides the replies to its calls. */
+    ClientReports reports();
 
     /** Reads that a replica answered; -1 if that cannot be counted. */
     long readsByReplica();
@@ -91,17 +69,8 @@ interface Subject extends AutoCloseable {
 
         long increment(String key);
 
-        void append(String key, String element);
-
-        /** Appends, and returns when all replicas hold the element, if the client can do that; else when it is answered. */
-        default void appendDurably(String key, String element) {
-            append(key, element);
-        }
-
-        /** Appends, and returns when one replica holds the element, if the client can do that; else when it is answered. */
-        default void appendToOne(String key, String element) {
-            append(key, element);
-        }
+        /** Returns when as many replicas hold the element as {@code how} asks for, if the client can do that; else when it is answered. */
+        void append(String key, String element, Op how);
 
         /** Returns a session that continues from what this one has seen, as another process would; this one if the client has none. */
         default Session handOver() {

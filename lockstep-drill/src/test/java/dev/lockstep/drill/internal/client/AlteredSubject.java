@@ -36,8 +36,8 @@ final class AlteredSubject implements Subject {
     }
 
     @Override
-    public List<ReportedRollback> rollbacks() {
-        return lettuce.rollbacks();
+    public ClientReports reports() {
+        return lettuce.reports();
     }
 
     @Override

@@ -158,9 +158,9 @@ class NegativeControlIT {
         }
 
         @Override
-        public void append(String key, String element) {
+        public void append(String key, String element, Op how) {
             repeated(() -> {
-                session.append(key, element);
+                session.append(key, element, how);
                 return element;
             });
         }
@@ -196,8 +196,8 @@ class NegativeControlIT {
         }
 
         @Override
-        public void append(String key, String element) {
-            session.append(key, element);
+        public void append(String key, String element, Op how) {
+            session.append(key, element, how);
         }
     }
 

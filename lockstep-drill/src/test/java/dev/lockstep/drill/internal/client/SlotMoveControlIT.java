@@ -80,7 +80,7 @@ class SlotMoveControlIT {
             ClientHistory history = new ClientHistory(
                     KEYS.keys(),
                     calls,
-                    new ClientReports(List.of(), Map.of(), List.of(), false, Map.of()),
+                    ClientReports.NONE,
                     List.of(),
                     Map.of(),
                     placement,
