@@ -9,7 +9,7 @@ final class ElementHasher {
 
     private final SipHash name;
     private final SipHash body;
-    private ElementSink elements;
+    private final ElementSink elements;
     private boolean positioned;
     private long position;
 
@@ -17,11 +17,6 @@ final class ElementHasher {
         this.name = key.hash();
         this.body = key.hash();
         this.elements = elements;
-    }
-
-    /** Sends the following elements to another sink. */
-    void into(ElementSink next) {
-        elements = next;
     }
 
     ElementHasher name(ByteBuffer piece) {

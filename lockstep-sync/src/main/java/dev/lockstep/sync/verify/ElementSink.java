@@ -6,6 +6,8 @@ package dev.lockstep.sync.verify;
  */
 interface ElementSink {
 
+    ElementSink NONE = (part, nameHigh, nameLow, bodyHigh, bodyLow) -> {};
+
     /** An element whose name is the hash {@code (nameHigh, nameLow)}; a position is {@code (0, position)}. */
     void add(Part part, long nameHigh, long nameLow, long bodyHigh, long bodyLow);
 

@@ -11,6 +11,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.StringJoiner;
 
 /** Describes how a key differs, without showing a value. It reads both sides once more, and a large value twice. */
@@ -140,7 +141,7 @@ final class Explanation {
             Sample.Name name = nameOf(field, hashKey);
             Sample.Body atSource = samples.source().of(Part.STREAM).get(name);
             Sample.Body atTarget = samples.target().of(Part.STREAM).get(name);
-            if (atSource == null ? atTarget != null : !atSource.equals(atTarget)) {
+            if (!Objects.equals(atSource, atTarget)) {
                 differing.add(field);
             }
         }

@@ -41,7 +41,6 @@ final class KeyReading<E extends ElementSink> {
     private long length;
     private long bytes;
     private @Nullable Content content;
-    private @Nullable ElementHasher hasher;
     private E elements;
     private int share;
     private int shares;
@@ -61,8 +60,8 @@ final class KeyReading<E extends ElementSink> {
     }
 
     /** Reads only whether there is such a key. */
-    static <E extends ElementSink> KeyReading<E> ofPresence(byte[] key, HashKey hashKey, Function<HashKey, E> sinks) {
-        return new KeyReading<>(key, hashKey, sinks, false);
+    static KeyReading<ElementSink> ofPresence(byte[] key, HashKey hashKey) {
+        return new KeyReading<>(key, hashKey, unused -> ElementSink.NONE, false);
     }
 
     /** A new reading of the same key. */
@@ -92,7 +91,7 @@ final class KeyReading<E extends ElementSink> {
             }
         }
         if (content == null) {
-            content = content(type, traits);
+            content = content(type, traits, elements);
             if (unreadable) {
                 return List.of();
             }
@@ -114,8 +113,7 @@ final class KeyReading<E extends ElementSink> {
     }
 
     private List<ReadCommand> readNextShare(ServerTraits traits) {
-        hasher().into(new Distinct(elements, share, shares));
-        content = content(String.valueOf(type), traits);
+        content = content(String.valueOf(type), traits, new Distinct(elements, share, shares));
         return content.next();
     }
 
@@ -131,30 +129,21 @@ final class KeyReading<E extends ElementSink> {
         return commands;
     }
 
-    private Content content(String typeName, ServerTraits traits) {
+    private Content content(String typeName, ServerTraits traits, ElementSink sink) {
         Size size = new Size(length, bytes > 0 ? bytes : Math.max(1, length) * ELEMENT_BYTES);
-        ElementHasher to = hasher();
+        ElementHasher to = new ElementHasher(hashKey, sink);
         return switch (typeName) {
-            case "string" -> new StringContent(key, to);
-            case "list" -> new ListContent(key, size, to);
+            case "string" -> new StringContent(key, size, to);
+            case "list" -> new OrderedContent(key, false, size, to);
             case "set" -> new UnorderedContent(key, false, false, size, to);
             case "hash" -> new UnorderedContent(key, true, traits.fieldExpiry(), size, to);
-            case "zset" -> new SortedSetContent(key, size, to);
+            case "zset" -> new OrderedContent(key, true, size, to);
             case "stream" -> new StreamContent(key, traits, size, to);
             default -> {
                 unreadable = size.bytes() > OpaqueContent.MOST_BYTES;
                 yield new OpaqueContent(key, size, to);
             }
         };
-    }
-
-    private ElementHasher hasher() {
-        ElementHasher result = hasher;
-        if (result == null) {
-            result = new ElementHasher(hashKey, elements);
-            hasher = result;
-        }
-        return result;
     }
 
     private static StreamedReply.Tokens number(LongConsumer consumer) {
@@ -189,7 +178,7 @@ final class KeyReading<E extends ElementSink> {
 
     /** How many elements were read; bytes for a string. */
     long elementsRead() {
-        return content == null ? 0 : content.elementsRead();
+        return content == null ? 0 : content.elementsRead;
     }
 
     E elements() {

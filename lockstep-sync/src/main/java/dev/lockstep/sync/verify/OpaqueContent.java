@@ -5,7 +5,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The DUMP of a value of an unknown type. Equal dumps prove equal values; different dumps prove nothing. */
-final class OpaqueContent implements Content {
+final class OpaqueContent extends Content {
 
     /** The largest value that is read. */
     static final long MOST_BYTES = 64 << 20;
@@ -13,23 +13,16 @@ final class OpaqueContent implements Content {
     /** The version and the checksum at the end of a serialised form. */
     private static final int FOOTER_BYTES = 10;
 
-    private final byte[] key;
-    private final Size size;
-    private final ElementHasher hasher;
-    private boolean asked;
-
     OpaqueContent(byte[] key, Size size, ElementHasher hasher) {
-        this.key = key;
-        this.size = size;
-        this.hasher = hasher;
+        super(key, size, hasher);
     }
 
     @Override
-    public List<ReadCommand> next() {
-        if (asked) {
+    List<ReadCommand> next() {
+        if (elementsRead > 0) {
             return List.of();
         }
-        asked = true;
+        elementsRead = 1;
         return List.of(ReadCommand.of(this::take, "DUMP", key));
     }
 
@@ -42,12 +35,7 @@ final class OpaqueContent implements Content {
     }
 
     @Override
-    public long elementsRead() {
-        return asked ? 1 : 0;
-    }
-
-    @Override
-    public long expectedBytes() {
+    long expectedBytes() {
         return size.bytes();
     }
 }

@@ -116,6 +116,12 @@ final class ReadConnection implements AutoCloseable {
                 : StandardCharsets.UTF_8.decode(bytes.duplicate()).toString();
     }
 
+    static byte[] copy(ByteBuffer bytes) {
+        byte[] copy = new byte[bytes.remaining()];
+        bytes.duplicate().get(copy);
+        return copy;
+    }
+
     NodeAddress address() {
         return address;
     }

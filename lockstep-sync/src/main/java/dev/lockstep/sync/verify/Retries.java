@@ -1,7 +1,6 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.SyncException;
-import java.util.function.LongSupplier;
 
 /** Retries failures on one side, until nothing has worked for the deployment's timeout. Not thread-safe. */
 final class Retries {
@@ -9,17 +8,15 @@ final class Retries {
     private static final long PAUSE_MILLIS = 20;
 
     private final Side side;
-    private final LongSupplier clock;
     private long workedAt;
 
     Retries(Side side) {
         this.side = side;
-        this.clock = side.clock();
-        this.workedAt = clock.getAsLong();
+        worked();
     }
 
     void worked() {
-        workedAt = clock.getAsLong();
+        workedAt = side.clock().getAsLong();
     }
 
     /**
@@ -28,7 +25,7 @@ final class Retries {
      * @throws SyncException if it was tried for long enough
      */
     void failed(String failure) throws InterruptedException {
-        if (clock.getAsLong() - workedAt > side.patience().toNanos()) {
+        if (side.clock().getAsLong() - workedAt > side.patience().toNanos()) {
             throw new SyncException("The " + side + " cannot be read: " + failure + ". It was tried for "
                     + side.patience().toSeconds() + " s; when its servers answer again, run this again");
         }

@@ -94,9 +94,7 @@ final class ShardScan {
             if (depth == 1) {
                 next = ReadConnection.text(bytes);
             } else {
-                byte[] key = new byte[bytes.remaining()];
-                bytes.duplicate().get(key);
-                keys.add(key);
+                keys.add(ReadConnection.copy(bytes));
             }
         }
     }

@@ -75,20 +75,15 @@ final class SideReader {
 
     /** The keys that do not exist. */
     List<byte[]> missing(List<byte[]> keys) throws InterruptedException {
-        List<KeyReading<Nothing>> readings = new ArrayList<>(keys.size());
-        keys.forEach(key -> readings.add(KeyReading.ofPresence(key, hashKey, unused -> new Nothing())));
+        List<KeyReading<ElementSink>> readings = new ArrayList<>(keys.size());
+        keys.forEach(key -> readings.add(KeyReading.ofPresence(key, hashKey)));
         List<byte[]> missing = new ArrayList<>();
-        for (KeyReading<Nothing> reading : read(readings)) {
+        for (KeyReading<ElementSink> reading : read(readings)) {
             if (reading.isAbsent()) {
                 missing.add(reading.key());
             }
         }
         return missing;
-    }
-
-    private static final class Nothing implements ElementSink {
-        @Override
-        public void add(Part part, long nameHigh, long nameLow, long bodyHigh, long bodyLow) {}
     }
 
     /**
@@ -198,9 +193,7 @@ final class SideReader {
             } else {
                 commands.remove(0);
             }
-            if (!commands.isEmpty()) {
-                node.ask(commands);
-            }
+            node.ask(commands);
         } catch (RedisException e) {
             side.suspect(address, "it could not be read");
             for (Pending pending : batch) {

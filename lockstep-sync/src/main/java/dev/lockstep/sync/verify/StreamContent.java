@@ -7,48 +7,37 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Reads a stream: its metadata, entries, groups, consumers and pending entries, but no idle times. */
-final class StreamContent implements Content {
+final class StreamContent extends Content {
 
     static final List<String> HEADER_FIELDS = List.of("last-generated-id", "max-deleted-entry-id", "entries-added");
 
-    private static final Set<String> HEADER_FIELDS_BEFORE_7 = Set.of("last-generated-id");
+    private static final List<String> HEADER_FIELDS_BEFORE_7 = List.of("last-generated-id");
     private static final int PENDING_PAGE = 1_000;
     /** A target without XNACK gives released entries to this consumer. It is compared as if they had no consumer. */
     private static final ByteBuffer STAND_IN_CONSUMER =
             ByteBuffer.wrap(Loss.STAND_IN_CONSUMER.getBytes(StandardCharsets.US_ASCII));
 
-    private final byte[] key;
     private final ServerTraits server;
-    private final Size size;
-    private final ElementHasher hasher;
 
     private boolean begun;
-    private long elementsRead;
     private String from = "-";
     private boolean more = true;
     private final Deque<Group> groups = new ArrayDeque<>();
 
     StreamContent(byte[] key, ServerTraits server, Size size, ElementHasher hasher) {
-        this.key = key;
+        super(key, size, hasher);
         this.server = server;
-        this.size = size;
-        this.hasher = hasher;
     }
 
     @Override
-    public List<ReadCommand> next() {
+    List<ReadCommand> next() {
         if (!begun) {
             begun = true;
             return List.of(
-                    ReadCommand.of(
-                            new Header(server.streamCounters() ? Set.copyOf(HEADER_FIELDS) : HEADER_FIELDS_BEFORE_7),
-                            "XINFO",
-                            "STREAM",
-                            key),
+                    ReadCommand.of(new Header(), "XINFO", "STREAM", key),
                     ReadCommand.of(new Groups(), "XINFO", "GROUPS", key),
                     entries());
         }
@@ -66,28 +55,12 @@ final class StreamContent implements Content {
     }
 
     private ReadCommand entries() {
-        long page = size.page();
         more = false;
-        return ReadCommand.of(new Entries(page), "XRANGE", key, from, "+", "COUNT", page);
-    }
-
-    @Override
-    public long elementsRead() {
-        return elementsRead;
-    }
-
-    @Override
-    public long expectedBytes() {
-        return size.expectedBytes();
+        return ReadCommand.of(new Entries(), "XRANGE", key, from, "+", "COUNT", size.page());
     }
 
     /** Entries: an id and, one level deeper, fields and values. */
     private final class Entries implements StreamedReply.Tokens {
-        private final long page;
-
-        Entries(long page) {
-            this.page = page;
-        }
 
         @Override
         public void text(@Nullable ByteBuffer bytes, int depth, int index) {
@@ -107,7 +80,7 @@ final class StreamContent implements Content {
             if (depth == 1) {
                 hasher.end(Part.VALUE);
                 elementsRead++;
-                more = index + 1 == page;
+                more = index + 1 == size.page();
             }
         }
     }
@@ -115,13 +88,8 @@ final class StreamContent implements Content {
     /** The reply to XINFO STREAM: names and values in turn. */
     private final class Header implements StreamedReply.Tokens {
 
-        private final Set<String> wanted;
+        private final List<String> wanted = server.streamCounters() ? HEADER_FIELDS : HEADER_FIELDS_BEFORE_7;
         private String name = "";
-
-        Header(Set<String> wanted) {
-
-            this.wanted = wanted;
-        }
 
         @Override
         public void text(@Nullable ByteBuffer bytes, int depth, int index) {
@@ -162,7 +130,7 @@ final class StreamContent implements Content {
             if (index % 2 == 0) {
                 field = ReadConnection.text(bytes);
             } else if (field.equals("name") && bytes != null) {
-                group = copy(bytes);
+                group = ReadConnection.copy(bytes);
                 groups.add(new Group(group));
                 hasher.name(bytes);
             } else if (field.equals("last-delivered-id") && bytes != null) {
@@ -255,9 +223,9 @@ final class StreamContent implements Content {
             }
             if (index == ID) {
                 group.after = "(" + ReadConnection.text(bytes);
-                id = copy(bytes);
+                id = ReadConnection.copy(bytes);
             } else {
-                owner = bytes.equals(STAND_IN_CONSUMER) ? new byte[0] : copy(bytes);
+                owner = bytes.equals(STAND_IN_CONSUMER) ? new byte[0] : ReadConnection.copy(bytes);
             }
         }
 
@@ -282,11 +250,5 @@ final class StreamContent implements Content {
                 group.morePending = index + 1 == PENDING_PAGE;
             }
         }
-    }
-
-    private static byte[] copy(ByteBuffer bytes) {
-        byte[] copy = new byte[bytes.remaining()];
-        bytes.duplicate().get(copy);
-        return copy;
     }
 }

@@ -6,35 +6,29 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The fields of a hash, with their values and when they expire, or the members of a set: whole or by a scan. */
-final class UnorderedContent implements Content {
+final class UnorderedContent extends Content {
     /* A scan returns every element that exists throughout at least once. It may return one twice if the hash table shrinks
      * meanwhile. If it returned as many elements as the value has, it returned each once. If it returned more, the reader must
      * deduplicate them. Expired fields that are not removed yet are counted but not returned. So if fields expire, only a reading
      * with one command is free of doubt. */
 
-    private final byte[] key;
     private final boolean hash;
     private final boolean fieldExpiry;
-    private final Size size;
-    private final ElementHasher hasher;
 
-    private Object cursor = "0";
+    private String cursor = "0";
     private boolean more = true;
-    private long elementsRead;
     private boolean fieldsExpire;
     private List<byte[]> names = new ArrayList<>();
 
     /** @param fieldExpiry whether to ask when fields expire */
     UnorderedContent(byte[] key, boolean hash, boolean fieldExpiry, Size size, ElementHasher hasher) {
-        this.key = key;
+        super(key, size, hasher);
         this.hash = hash;
         this.fieldExpiry = hash && fieldExpiry;
-        this.size = size;
-        this.hasher = hasher;
     }
 
     @Override
-    public List<ReadCommand> next() {
+    List<ReadCommand> next() {
         if (!names.isEmpty()) {
             return List.of(expiries());
         }
@@ -53,9 +47,8 @@ final class UnorderedContent implements Content {
         if (depth == 2) {
             element(bytes, index);
         } else {
-            String next = ReadConnection.text(bytes);
-            cursor = next;
-            more = !next.equals("0");
+            cursor = ReadConnection.text(bytes);
+            more = !cursor.equals("0");
         }
     }
 
@@ -72,23 +65,15 @@ final class UnorderedContent implements Content {
         if (!hash) {
             hasher.end(Part.VALUE);
         } else if (fieldExpiry) {
-            byte[] name = new byte[bytes.remaining()];
-            bytes.duplicate().get(name);
-            names.add(name);
+            names.add(ReadConnection.copy(bytes));
         }
     }
 
     private ReadCommand expiries() {
         List<byte[]> fields = names;
         names = new ArrayList<>();
-        Object[] words = new Object[fields.size() + 4];
-        words[0] = "HPEXPIRETIME";
-        words[1] = key;
-        words[2] = "FIELDS";
-        words[3] = fields.size();
-        for (int i = 0; i < fields.size(); i++) {
-            words[i + 4] = fields.get(i);
-        }
+        List<Object> words = new ArrayList<>(List.of("HPEXPIRETIME", key, "FIELDS", fields.size()));
+        words.addAll(fields);
         return ReadCommand.of(
                 new StreamedReply.Tokens() {
                     @Override
@@ -104,21 +89,11 @@ final class UnorderedContent implements Content {
                         }
                     }
                 },
-                words);
+                words.toArray());
     }
 
     @Override
-    public boolean mayHaveDuplicates() {
+    boolean mayHaveDuplicates() {
         return !size.isSmall() && (elementsRead > size.elements() || fieldsExpire);
-    }
-
-    @Override
-    public long elementsRead() {
-        return elementsRead;
-    }
-
-    @Override
-    public long expectedBytes() {
-        return size.expectedBytes();
     }
 }
