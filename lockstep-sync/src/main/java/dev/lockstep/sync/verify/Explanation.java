@@ -30,8 +30,8 @@ final class Explanation {
 
     /** The findings from the suspect's last states, and from reading its value again. */
     List<Finding> of(Suspect suspect) throws InterruptedException {
-        KeyState source = suspect.states().getKey();
-        KeyState target = suspect.states().getValue();
+        KeyState source = suspect.states().source();
+        KeyState target = suspect.states().target();
         List<Finding> findings = new ArrayList<>();
         boolean contentDiffers = false;
         for (Kind kind : suspect.kinds()) {
@@ -54,7 +54,7 @@ final class Explanation {
 
     private List<Finding> ofContent(Suspect suspect, String type) throws InterruptedException {
         BitSet buckets = Buckets.all();
-        if (elements(suspect.states().getKey()) + elements(suspect.states().getValue()) > Sample.MOST) {
+        if (elements(suspect.states().source()) + elements(suspect.states().target()) > Sample.MOST) {
             Both<KeyReading<Buckets>> rough = sides.read(suspect.key(), Buckets::new);
             buckets = rough.source().elements().differing(rough.target().elements());
         }

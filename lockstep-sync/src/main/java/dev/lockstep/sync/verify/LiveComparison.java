@@ -15,7 +15,9 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -37,32 +39,19 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     private final VerifySettings settings;
     private final TouchedKeys touched;
     private final Consumer<VerifyResult> results;
-    private final FullComparison full;
     private final MarkedKeys marks;
     private final TargetChanges targetChanges;
     /** Each database in which the target has had keys, or the source has changed one. */
     private final Set<Integer> databases = new TreeSet<>();
 
     private final AtomicLong reported = new AtomicLong();
-    private volatile boolean scanned;
 
-    /** An ordinary comparison of everything. */
-    @FunctionalInterface
-    interface FullComparison {
-        VerifyResult run() throws InterruptedException;
-    }
-
-    /** @param run this object closes it */
-    LiveComparison(
-            VerifyRun run,
-            VerifySettings settings,
-            TouchedKeys touched,
-            FullComparison full,
-            Consumer<VerifyResult> results) {
-        this.run = run;
+    /** Connects to both sides. */
+    LiveComparison(VerifySettings settings, TouchedKeys touched, Consumer<VerifyResult> results)
+            throws InterruptedException {
+        this.run = VerifyRun.open(settings);
         this.settings = settings;
         this.touched = touched;
-        this.full = full;
         this.results = results;
         this.marks = new MarkedKeys(key -> settings.sourceName(key) != null, MOST_BYTES);
         this.targetChanges = new TargetChanges(
@@ -92,29 +81,23 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
 
     @Override
     public void compareAll() throws InterruptedException {
+        CountDownLatch scanned = new CountDownLatch(1);
         Future<?> rounds = run.inBackground(() -> {
-            while (!scanned) {
+            while (scanned.getCount() > 0) {
                 targetChanges.keepOpen();
                 round();
-                synchronized (this) {
-                    if (!scanned) {
-                        wait(REST_MILLIS);
-                    }
-                }
+                scanned.await(REST_MILLIS, TimeUnit.MILLISECONDS);
             }
             return true;
         });
         try {
-            run.compareAll(List.of(), this::postpone);
+            run.compareAll(this::postpone);
         } catch (SyncException e) {
             if (marks.lostTrack() == null) {
                 throw e;
             }
         } finally {
-            synchronized (this) {
-                scanned = true;
-                notifyAll();
-            }
+            scanned.countDown();
         }
         Background.join(rounds);
     }
@@ -148,7 +131,7 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     /** The rounds are long if many keys change, but also if many differ. An ordinary comparison tells these cases apart. */
     private boolean giveUp(Round last, Duration took) throws InterruptedException {
         if (last.unequal() > 2 * last.reported()) {
-            VerifyResult result = full.run();
+            VerifyResult result = VerifyRun.compare(settings);
             if (result.verdict() == VerifyResult.Verdict.DIFFERENT) {
                 results.accept(result);
                 return false;

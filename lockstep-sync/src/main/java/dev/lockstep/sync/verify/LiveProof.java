@@ -7,28 +7,15 @@ import dev.lockstep.sync.internal.outlet.TouchedKeys;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.Deployment;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** The proof of a short cut-over. Called as a plain {@link Proof}, it compares everything. */
-record LiveProof(
-        Opener opener,
-        LiveComparison.FullComparison full,
-        Deployment target,
-        VerifySettings settings,
-        Consumer<VerifyResult> results)
-        implements Proof, EarlyProof {
-
-    /** Connects to both sides. */
-    @FunctionalInterface
-    interface Opener {
-        VerifyRun open() throws InterruptedException;
-    }
+record LiveProof(VerifySettings settings, Consumer<VerifyResult> results) implements Proof, EarlyProof {
 
     @Override
     public boolean holds() throws InterruptedException {
-        VerifyResult result = full.run();
+        VerifyResult result = VerifyRun.compare(settings);
         results.accept(result);
         return result.verdict() == VerifyResult.Verdict.EQUAL;
     }
@@ -36,10 +23,10 @@ record LiveProof(
     @Override
     public @Nullable Comparison begin(TouchedKeys touched, ServerAccess access, Consumer<String> warnings)
             throws InterruptedException {
-        LiveComparison comparison = new LiveComparison(opener.open(), settings, touched, full, results);
+        LiveComparison comparison = new LiveComparison(settings, touched, results);
         boolean listening = false;
         try {
-            comparison.listen(access.loggingInAs(target));
+            comparison.listen(access.loggingInAs(settings.target()));
             listening = true;
             return comparison;
         } catch (OperatorNeededException e) {

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.verify;
 
-import java.util.Map;
+import dev.lockstep.sync.verify.BothSides.Both;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -32,8 +33,7 @@ final class Suspect {
     private long unchangedSince;
     private long pause = FIRST_PAUSE;
     private long nextReading;
-    private @Nullable KeyState source;
-    private @Nullable KeyState target;
+    private @Nullable Both<KeyState> states;
     private Set<Difference.Kind> kinds = Set.of();
 
     /** @param patience in nanoseconds: how long the key may keep changing */
@@ -57,12 +57,9 @@ final class Suspect {
         return kinds;
     }
 
-    /** The states at the last reading: that of the source, then that of the target. */
-    Map.Entry<KeyState, KeyState> states() {
-        if (source == null || target == null) {
-            throw new IllegalStateException("It was not looked at yet");
-        }
-        return Map.entry(source, target);
+    /** The states at the last reading. */
+    Both<KeyState> states() {
+        return Objects.requireNonNull(states, "It was not looked at yet");
     }
 
     /**
@@ -72,12 +69,11 @@ final class Suspect {
      * @param now when it had been read
      */
     Verdict look(KeyState sourceNow, KeyState targetNow, long began, long now) {
-        if (source == null) {
+        if (states == null) {
             since = now;
         }
-        boolean unchanged = source != null && target != null && sourceNow.sameAs(source) && targetNow.sameAs(target);
-        source = sourceNow;
-        target = targetNow;
+        boolean unchanged = states != null && sourceNow.sameAs(states.source()) && targetNow.sameAs(states.target());
+        states = new Both<>(sourceNow, targetNow);
         kinds = KeyState.differences(sourceNow, targetNow);
         if (kinds.isEmpty() && sourceNow.steady() && targetNow.steady()) {
             return Verdict.EQUAL;
@@ -99,6 +95,7 @@ final class Suspect {
 
     /** Whether only the DUMP payloads of an unknown type differ. The values may still be equal. */
     boolean differsOnlyInDump() {
-        return source != null && kinds.equals(Set.of(Difference.Kind.VALUE)) && !UNDERSTOOD.contains(source.type());
+        return kinds.equals(Set.of(Difference.Kind.VALUE))
+                && !UNDERSTOOD.contains(states().source().type());
     }
 }

@@ -8,6 +8,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.PriorityQueue;
 import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -15,9 +16,9 @@ import org.jspecify.annotations.Nullable;
  * Reads suspect keys again until each has a verdict. One thread runs it. Any thread may add keys, and waits while too
  * many are open.
  */
-final class SuspectJudge {
+final class SuspectJudge implements Callable<Boolean> {
 
-    /** Receives each key that was not found equal, on the thread of {@link #run}. */
+    /** Receives each key that was not found equal, on the thread of {@link #call}. */
     interface Judgements {
         void judged(Suspect suspect, Suspect.Verdict verdict) throws InterruptedException;
     }
@@ -72,10 +73,12 @@ final class SuspectJudge {
     }
 
     /** Returns when all are judged and nothing more will come. */
-    void run() throws InterruptedException {
+    @Override
+    public Boolean call() throws InterruptedException {
         for (List<Suspect> due = due(); due != null; due = due()) {
             look(due);
         }
+        return true;
     }
 
     /** The suspects that are due; null if none is left. */

@@ -3,22 +3,16 @@ package dev.lockstep.sync.verify;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.Glob;
-import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyMap;
 import dev.lockstep.sync.internal.rdb.Loss;
-import dev.lockstep.sync.verify.VerifyRun.DatabasePair;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.TopologyException;
-import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 
 /**
  * A comparison of two deployments, whatever kind and sharding each has: whether the target holds exactly the keys of the source,
@@ -35,8 +29,6 @@ import java.util.function.LongSupplier;
  * encodings, access times, idle times of consumers. Not thread-safe; may run several times.
  */
 public final class Verify {
-
-    private static final int IO_THREADS = 2;
 
     private final Deployment source;
     private final Deployment target;
@@ -122,7 +114,7 @@ public final class Verify {
     }
 
     private Verify with(KeyMap other) {
-        if (!databasesOfUris().isEmpty()) {
+        if (!settings().databasesOfUris().isEmpty()) {
             throw new IllegalArgumentException("Keys are mapped, and the URIs name databases (" + source.database()
                     + " and " + target.database() + "); leave these out, and use --databases and --map-database");
         }
@@ -195,14 +187,7 @@ public final class Verify {
      * @throws InterruptedException if this thread is interrupted, which is how to stop it
      */
     public VerifyResult run() throws InterruptedException {
-        return run(settings(), listener);
-    }
-
-    private VerifyResult run(VerifySettings settings, VerifyListener progress) throws InterruptedException {
-        try (VerifyRun run = open(settings, progress)) {
-            run.compareAll(databasesOfUris(), null);
-            return run.result(run.functions());
-        }
+        return VerifyRun.compare(settings());
     }
 
     /**
@@ -216,48 +201,16 @@ public final class Verify {
      * @throws IllegalArgumentException if a URI names a database
      */
     public Proof liveProof(Consumer<VerifyResult> results) {
-        if (!databasesOfUris().isEmpty()) {
+        if (!settings().databasesOfUris().isEmpty()) {
             throw new IllegalArgumentException("A URI names a database (" + source.database() + " and "
                     + target.database() + "), which a copy does not allow; leave it out");
         }
-        VerifySettings settings = settings();
-        VerifyListener progress = listener;
-        return new LiveProof(() -> open(settings, progress), () -> run(settings, progress), target, settings, results);
+        return new LiveProof(settings(), results);
     }
 
     /** The present settings, which later calls do not change. */
     private VerifySettings settings() {
-        return new VerifySettings(filter, databases, rate, named, patience, map, fieldExpiry, shared);
-    }
-
-    private VerifyRun open(VerifySettings settings, VerifyListener progress) throws InterruptedException {
-        SecureRandom random = new SecureRandom();
-        HashKey key = new HashKey(random.nextLong(), random.nextLong());
-        LongSupplier clock = System::nanoTime;
-        // Start Netty on another thread: starting it clears the caller's interrupt flag.
-        NetworkThreads threads = CompletableFuture.supplyAsync(() -> NetworkThreads.start(IO_THREADS))
-                .join();
-        Side from = null;
-        try {
-            from = Side.open("source", source, threads.resources(), clock);
-            Side to = Side.open("target", target, threads.resources(), clock);
-            return new VerifyRun(threads, from, to, settings, key, progress);
-        } catch (RuntimeException | InterruptedException e) {
-            if (from != null) {
-                from.close();
-            }
-            threads.close();
-            if (e instanceof TopologyException && Thread.interrupted()) {
-                throw new InterruptedException("Stopped while connecting");
-            }
-            throw e;
-        }
-    }
-
-    /** The databases that the URIs name; empty if both name 0. */
-    private List<DatabasePair> databasesOfUris() {
-        return source.database() == 0 && target.database() == 0
-                ? List.of()
-                : List.of(new DatabasePair(source.database(), target.database()));
+        return new VerifySettings(
+                source, target, filter, databases, rate, named, patience, map, fieldExpiry, shared, listener);
     }
 }

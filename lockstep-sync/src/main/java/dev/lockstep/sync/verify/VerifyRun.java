@@ -8,7 +8,10 @@ import dev.lockstep.sync.internal.server.RateLimiter;
 import dev.lockstep.sync.verify.BothSides.Both;
 import dev.lockstep.sync.verify.Difference.Finding;
 import dev.lockstep.sync.verify.Difference.Kind;
+import dev.lockstep.sync.verify.VerifyProgress.Phase;
 import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.TopologyException;
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -20,6 +23,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -28,6 +32,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -40,13 +45,13 @@ final class VerifyRun implements AutoCloseable {
 
     private static final long TICK_MILLIS = 250;
     private static final int BATCH = 512;
+    private static final int IO_THREADS = 2;
 
     private final NetworkThreads network;
     private final Side source;
     private final Side target;
     private final VerifySettings settings;
     private final HashKey hashKey;
-    private final VerifyListener listener;
 
     private final long begun;
     private final ExecutorService threads;
@@ -66,19 +71,13 @@ final class VerifyRun implements AutoCloseable {
     private long compared;
 
     /** This object closes the network threads and both sides. */
-    VerifyRun(
-            NetworkThreads network,
-            Side source,
-            Side target,
-            VerifySettings settings,
-            HashKey hashKey,
-            VerifyListener listener) {
+    private VerifyRun(NetworkThreads network, Side source, Side target, VerifySettings settings) {
         this.network = network;
         this.source = source;
         this.target = target;
         this.settings = settings;
-        this.hashKey = hashKey;
-        this.listener = listener;
+        SecureRandom random = new SecureRandom();
+        this.hashKey = new HashKey(random.nextLong(), random.nextLong());
         this.begun = source.clock().getAsLong();
         this.rate = new RateLimiter(settings.rate(), source.clock());
         AtomicLong number = new AtomicLong();
@@ -87,6 +86,37 @@ final class VerifyRun implements AutoCloseable {
             thread.setDaemon(true);
             return thread;
         });
+    }
+
+    /** Connects to both sides. */
+    static VerifyRun open(VerifySettings settings) throws InterruptedException {
+        LongSupplier clock = System::nanoTime;
+        // Start Netty on another thread: starting it clears the caller's interrupt flag.
+        NetworkThreads threads = CompletableFuture.supplyAsync(() -> NetworkThreads.start(IO_THREADS))
+                .join();
+        Side from = null;
+        try {
+            from = Side.open("source", settings.source(), threads.resources(), clock);
+            Side to = Side.open("target", settings.target(), threads.resources(), clock);
+            return new VerifyRun(threads, from, to, settings);
+        } catch (RuntimeException | InterruptedException e) {
+            if (from != null) {
+                from.close();
+            }
+            threads.close();
+            if (e instanceof TopologyException && Thread.interrupted()) {
+                throw new InterruptedException("Stopped while connecting");
+            }
+            throw e;
+        }
+    }
+
+    /** An ordinary comparison of everything. */
+    static VerifyResult compare(VerifySettings settings) throws InterruptedException {
+        try (VerifyRun run = open(settings)) {
+            run.compareAll(null);
+            return run.result(run.functions());
+        }
     }
 
     /** A database of the source and the one of the target that it is compared with, by their numbers. */
@@ -100,22 +130,21 @@ final class VerifyRun implements AutoCloseable {
     }
 
     /**
-     * Compares every key.
+     * Compares every key of the databases that the URIs name; if none, of those of the settings, or of all that have keys.
      *
-     * @param named the databases that the URIs name; if none, those of the settings, or all that have keys
      * @param postponed null to judge each key that seems to differ
      */
-    void compareAll(List<DatabasePair> named, @Nullable Postponed postponed) throws InterruptedException {
+    void compareAll(@Nullable Postponed postponed) throws InterruptedException {
+        List<DatabasePair> named = settings.databasesOfUris();
         SideFacts atSource = new SideFacts(source);
         SideFacts atTarget = new SideFacts(target);
         requireTwoDeployments(named, atSource, atTarget);
         Map<Integer, Long> sourceKeys = atSource.keysByDatabase();
         Map<Integer, Long> targetKeys = atTarget.keysByDatabase();
         for (DatabasePair pair : pairs(named, sourceKeys, targetKeys)) {
-            compare(
-                    pair,
-                    new Both<>(sourceKeys.getOrDefault(pair.source(), 0L), targetKeys.getOrDefault(pair.target(), 0L)),
-                    postponed);
+            Both<Long> totals =
+                    new Both<>(sourceKeys.getOrDefault(pair.source(), 0L), targetKeys.getOrDefault(pair.target(), 0L));
+            compareDatabase(pair, totals, postponed);
             if (postponed == null) {
                 source.disconnect(pair.source());
                 target.disconnect(pair.target());
@@ -148,7 +177,7 @@ final class VerifyRun implements AutoCloseable {
         }
         DatabasePair pair = pair(database);
         SuspectJudge judge = newJudge(pair, sides(pair), patience);
-        Future<?> settling = start(judge);
+        Future<?> settling = inBackground(judge);
         Future<?> adding = inBackground(() -> {
             for (byte[] name : names) {
                 judge.add(name);
@@ -156,8 +185,8 @@ final class VerifyRun implements AutoCloseable {
             judge.complete();
             return true;
         });
-        await(settling, adding, progress(VerifyProgress.Phase.SETTLE, pair, 0, judge));
-        await(settling, settling, progress(VerifyProgress.Phase.SETTLE, pair, 0, judge));
+        await(settling, adding, progress(Phase.SETTLE, pair, 0, judge));
+        await(settling, settling, progress(Phase.SETTLE, pair, 0, judge));
     }
 
     /** What differs between the functions of both sides. Any thread may call it. */
@@ -236,13 +265,6 @@ final class VerifyRun implements AutoCloseable {
                 (suspect, verdict) -> judged(pair, suspect, verdict, explanation));
     }
 
-    private Future<?> start(SuspectJudge judge) {
-        return inBackground(() -> {
-            judge.run();
-            return true;
-        });
-    }
-
     /** A deployment that is compared with itself is always equal, which would hide a wrong URI. */
     private void requireTwoDeployments(List<DatabasePair> named, SideFacts atSource, SideFacts atTarget)
             throws InterruptedException {
@@ -266,42 +288,34 @@ final class VerifyRun implements AutoCloseable {
         return numbers.stream().map(this::pair).toList();
     }
 
-    private void compare(DatabasePair pair, Both<Long> totals, @Nullable Postponed postponed)
+    private void compareDatabase(DatabasePair pair, Both<Long> totals, @Nullable Postponed postponed)
             throws InterruptedException {
         BothSides sides = sides(pair);
         SuspectJudge judge = newJudge(pair, sides, settings.patience());
-        Future<?> settling = start(judge);
+        Future<?> settling = inBackground(judge);
         KeyScan ofSource = new KeyScan(source, pair.source(), settings.filter(), settings.patience(), rate, threads);
-        noteOverlooked(
-                "source",
-                await(
-                        settling,
-                        threads.submit(() -> ofSource.run(page -> {
-                            suspect(pair, unequal(sides, page), judge, postponed);
-                            keys.addAndGet(page.size());
-                        })),
-                        progress(VerifyProgress.Phase.COMPARE, pair, totals.source(), judge)));
+        Future<BitSet> comparing = inBackground(() -> ofSource.run(page -> {
+            suspect(pair, unequal(sides, page), judge, postponed);
+            keys.addAndGet(page.size());
+        }));
+        noteOverlooked(source, await(settling, comparing, progress(Phase.COMPARE, pair, totals.source(), judge)));
         compared += keys.getAndSet(0);
         if (searched.add(pair.target())) {
             // The patterns are for the source's names.
             KeyFilter filter = settings.map().renames() ? KeyFilter.ALL : settings.filter();
             KeyScan ofTarget = new KeyScan(target, pair.target(), filter, settings.patience(), rate, threads);
-            noteOverlooked(
-                    "target",
-                    await(
-                            settling,
-                            threads.submit(() -> ofTarget.run(page -> {
-                                List<byte[]> names = page.stream()
-                                        .flatMap(key -> Stream.ofNullable(settings.sourceName(key)))
-                                        .toList();
-                                suspect(pair, sides.missingAtSource(names), judge, postponed);
-                                keys.addAndGet(page.size());
-                            })),
-                            progress(VerifyProgress.Phase.EXTRA, pair, totals.target(), judge)));
+            Future<BitSet> searching = inBackground(() -> ofTarget.run(page -> {
+                List<byte[]> names = page.stream()
+                        .flatMap(key -> Stream.ofNullable(settings.sourceName(key)))
+                        .toList();
+                suspect(pair, sides.missingAtSource(names), judge, postponed);
+                keys.addAndGet(page.size());
+            }));
+            noteOverlooked(target, await(settling, searching, progress(Phase.EXTRA, pair, totals.target(), judge)));
         }
         keys.set(0);
         judge.complete();
-        await(settling, settling, progress(VerifyProgress.Phase.SETTLE, pair, 0, judge));
+        await(settling, settling, progress(Phase.SETTLE, pair, 0, judge));
     }
 
     private static void suspect(
@@ -322,8 +336,7 @@ final class VerifyRun implements AutoCloseable {
                 || !KeyState.differences(states.source(), states.target()).isEmpty();
     }
 
-    private Supplier<VerifyProgress> progress(
-            VerifyProgress.Phase phase, DatabasePair pair, long total, SuspectJudge judge) {
+    private Supplier<VerifyProgress> progress(Phase phase, DatabasePair pair, long total, SuspectJudge judge) {
         return () -> new VerifyProgress(
                 phase, pair.source(), keys.get(), total, differing.get(), unsettled.get(), judge.open(), elapsed());
     }
@@ -333,7 +346,7 @@ final class VerifyRun implements AutoCloseable {
             throws InterruptedException {
         try {
             while (true) {
-                listener.onProgress(progress.get());
+                settings.listener().onProgress(progress.get());
                 try {
                     return work.get(TICK_MILLIS, TimeUnit.MILLISECONDS);
                 } catch (TimeoutException goesOn) {
@@ -347,10 +360,11 @@ final class VerifyRun implements AutoCloseable {
         }
     }
 
-    private void noteOverlooked(String side, @Nullable BitSet overlooked) {
-        if (overlooked != null && !overlooked.isEmpty()) {
-            doubts.add("slots of the " + side + " were changing their owners to the end, so keys in them may have been"
-                    + " overlooked: " + KeyScan.text(overlooked));
+    private void noteOverlooked(Side side, BitSet overlooked) {
+        if (!overlooked.isEmpty()) {
+            doubts.add("slots of the " + side.name()
+                    + " were changing their owners to the end, so keys in them may have been" + " overlooked: "
+                    + KeyScan.text(overlooked));
         }
     }
 
@@ -368,7 +382,7 @@ final class VerifyRun implements AutoCloseable {
     }
 
     private static List<Finding> whyUnsettled(Suspect suspect) {
-        KeyState source = suspect.states().getKey();
+        KeyState source = suspect.states().source();
         if (suspect.differsOnlyInDump()) {
             return List.of(new Finding(
                     Kind.VALUE,

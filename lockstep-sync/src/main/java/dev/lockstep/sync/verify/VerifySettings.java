@@ -2,6 +2,8 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyMap;
+import dev.lockstep.sync.verify.VerifyRun.DatabasePair;
+import dev.lockstep.topology.Deployment;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -18,6 +20,8 @@ import org.jspecify.annotations.Nullable;
  * @param shared whether the target may have function libraries of other sources
  */
 record VerifySettings(
+        Deployment source,
+        Deployment target,
         KeyFilter filter,
         Set<Integer> databases,
         long rate,
@@ -25,18 +29,26 @@ record VerifySettings(
         Duration patience,
         KeyMap map,
         boolean fieldExpiry,
-        boolean shared) {
+        boolean shared,
+        VerifyListener listener) {
+
+    /** The databases that the URIs name; empty if both name 0. */
+    List<DatabasePair> databasesOfUris() {
+        return source.database() == 0 && target.database() == 0
+                ? List.of()
+                : List.of(new DatabasePair(source.database(), target.database()));
+    }
 
     /** The selected databases of the source that become this one of the target. */
-    List<Integer> sourceDatabases(int target) {
-        return map.sourceDatabases(target).stream()
-                .filter(source -> databases.isEmpty() || databases.contains(source))
+    List<Integer> sourceDatabases(int atTarget) {
+        return map.sourceDatabases(atTarget).stream()
+                .filter(number -> databases.isEmpty() || databases.contains(number))
                 .toList();
     }
 
     /** The source's name for a key of the target; null if that is not selected. */
-    byte @Nullable [] sourceName(byte[] target) {
-        byte[] name = map.sourceName(target);
-        return name != null && filter.takes(name) && KeyFilter.ALL.takes(target) ? name : null;
+    byte @Nullable [] sourceName(byte[] atTarget) {
+        byte[] name = map.sourceName(atTarget);
+        return name != null && filter.takes(name) && KeyFilter.ALL.takes(atTarget) ? name : null;
     }
 }
