@@ -9,10 +9,10 @@ import java.io.Serializable;
  *
  * @param unconfirmed how many of the failed calls are writes as in {@link Figures#unconfirmed}
  */
-record CallCount(String client, long ok, long failed, long unconfirmed) implements Serializable {
+public record CallCount(String client, long ok, long failed, long unconfirmed) implements Serializable {
 
     /** What the client has done in the given time since an earlier count. */
-    DrillListener.Calls since(CallCount before, long nanos) {
+    public DrillListener.Calls since(CallCount before, long nanos) {
         return new DrillListener.Calls(
                 client,
                 (ok - before.ok) * 1_000_000_000 / Math.max(1, nanos),
