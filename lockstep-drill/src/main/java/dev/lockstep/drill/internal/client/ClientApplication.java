@@ -1,5 +1,6 @@
 package dev.lockstep.drill.internal.client;
 
+import dev.lockstep.drill.internal.faults.CallCount;
 import java.util.List;
 
 /** The clients of a drill with their threads, connected and ready to start. Lists have the judged client first. Used by one thread. */

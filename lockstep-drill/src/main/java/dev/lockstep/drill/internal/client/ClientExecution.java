@@ -7,6 +7,7 @@ import dev.lockstep.drill.DrillResult;
 import dev.lockstep.drill.DrillSettings;
 import dev.lockstep.drill.FaultWindow;
 import dev.lockstep.drill.NodeLane;
+import dev.lockstep.drill.internal.faults.CallCount;
 import dev.lockstep.drill.internal.faults.DrilledServers;
 import dev.lockstep.drill.internal.faults.FaultLoop;
 import dev.lockstep.drill.internal.faults.ObservedShards;

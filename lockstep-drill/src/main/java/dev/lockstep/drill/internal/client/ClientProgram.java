@@ -2,6 +2,7 @@ package dev.lockstep.drill.internal.client;
 
 import dev.lockstep.drill.DrillEndpoint;
 import dev.lockstep.drill.DrillSettings;
+import dev.lockstep.drill.internal.faults.CallCount;
 import dev.lockstep.drill.internal.faults.NodeRoles;
 import dev.lockstep.drill.internal.faults.PodMain;
 import java.io.Serializable;

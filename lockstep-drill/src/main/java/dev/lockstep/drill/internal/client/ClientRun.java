@@ -1,6 +1,7 @@
 package dev.lockstep.drill.internal.client;
 
 import dev.lockstep.drill.DrillSettings;
+import dev.lockstep.drill.internal.faults.CallCount;
 import dev.lockstep.drill.internal.faults.Daemons;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,6 +1,7 @@
 package dev.lockstep.drill.internal.client;
 
 import dev.lockstep.drill.DrillSettings;
+import dev.lockstep.drill.internal.faults.CallCount;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,4 +1,4 @@
-package dev.lockstep.drill.internal.client;
+package dev.lockstep.drill.internal.faults;
 
 import dev.lockstep.drill.DrillListener;
 import dev.lockstep.drill.Figures;
