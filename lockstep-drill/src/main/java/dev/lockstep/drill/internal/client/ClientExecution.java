@@ -7,7 +7,6 @@ import dev.lockstep.drill.DrillResult;
 import dev.lockstep.drill.DrillSettings;
 import dev.lockstep.drill.FaultWindow;
 import dev.lockstep.drill.NodeLane;
-import dev.lockstep.drill.internal.faults.CallCount;
 import dev.lockstep.drill.internal.faults.DrilledServers;
 import dev.lockstep.drill.internal.faults.FaultLoop;
 import dev.lockstep.drill.internal.faults.ObservedShards;
@@ -21,7 +20,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** One run of the client's drill: its servers, its clients and its faults. */
@@ -37,7 +35,6 @@ public final class ClientExecution implements AutoCloseable {
     private final DrilledServers servers;
     private final LocalDeployment deployment;
     private final ObservedShards observed;
-    private List<CallCount> shownCounts = List.of();
 
     private ClientExecution(DrillSettings settings, List<Subject.Connector> clients, DrillListener listener) {
         this.settings = settings;
@@ -84,7 +81,6 @@ public final class ClientExecution implements AutoCloseable {
     private DrillResult play(ClientApplication application, @Nullable LocalProcess process)
             throws InterruptedException {
         listener.onPhase("running");
-        shownCounts = application.counts();
         servers.startClock();
         application.start(servers.origin());
 
@@ -93,7 +89,7 @@ public final class ClientExecution implements AutoCloseable {
                 schedule, keySlots, () -> application.counts().get(0).ok(), process);
         Runnable meanwhile = () -> {
             application.tick();
-            servers.reportProgress(schedule.length().toNanos(), nanos -> since(application.counts(), nanos));
+            servers.reportProgress(schedule.length().toNanos(), application::counts);
         };
         servers.strike(faults, schedule.length(), meanwhile);
         if (settings.endpoint() != null) {
@@ -111,14 +107,6 @@ public final class ClientExecution implements AutoCloseable {
                 .mapToLong(FaultWindow::settledNanos)
                 .max()
                 .orElse(0);
-    }
-
-    private List<DrillListener.Calls> since(List<CallCount> counts, long nanos) {
-        List<CallCount> before = shownCounts;
-        shownCounts = counts;
-        return IntStream.range(0, counts.size())
-                .mapToObj(i -> counts.get(i).since(before.get(i), nanos))
-                .toList();
     }
 
     private DrillResult result(List<ClientRecord> records, FaultLoop faults, long end) {

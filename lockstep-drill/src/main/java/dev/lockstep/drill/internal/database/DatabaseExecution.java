@@ -190,7 +190,7 @@ public final class DatabaseExecution implements AutoCloseable {
             pods.sample(now);
         }
         long length = Math.max(now, schedule.length().toNanos()) + DatabaseWorkload.CALM.toNanos();
-        servers.reportProgress(length, pods::since);
+        servers.reportProgress(length, pods::calls);
     }
 
     /** Asks the servers for their keys, so that a cache's bookkeeping keys move too. */

@@ -1,11 +1,11 @@
 package dev.lockstep.drill.internal.database;
 
-import dev.lockstep.drill.DrillListener;
 import dev.lockstep.drill.internal.database.CacheHistory.AtRest;
 import dev.lockstep.drill.internal.database.CacheHistory.Read;
 import dev.lockstep.drill.internal.database.CacheHistory.Sample;
 import dev.lockstep.drill.internal.database.CacheRun.Log;
 import dev.lockstep.drill.internal.database.CacheRun.Status;
+import dev.lockstep.drill.internal.faults.CallCount;
 import dev.lockstep.drill.internal.faults.Pod;
 import dev.lockstep.drill.internal.faults.PodMain;
 import java.util.ArrayList;
@@ -38,8 +38,6 @@ final class Pods implements AutoCloseable {
     private final boolean hasOlder;
     private final List<Pod<CacheProgram, Status>> pods = new ArrayList<>();
     private final List<List<Sample>> samples = new ArrayList<>();
-    private final long[] callsBefore;
-    private final long[] failedBefore;
     /** By pod, and then by cache. */
     private List<List<Log>> logs = List.of();
 
@@ -47,8 +45,6 @@ final class Pods implements AutoCloseable {
         this.subjects = subjects;
         this.hasOlder = hasOlder;
         subjects.forEach(subject -> samples.add(new ArrayList<>()));
-        callsBefore = new long[subjects.size()];
-        failedBefore = new long[subjects.size()];
     }
 
     /** Starts the processes, and returns when each has connected its caches and warmed them up. */
@@ -144,18 +140,12 @@ final class Pods implements AutoCloseable {
         }
     }
 
-    /** What each cache did since the last call of this method, which was so long ago. */
-    List<DrillListener.Calls> since(long nanos) {
-        List<DrillListener.Calls> all = new ArrayList<>();
+    /** The calls of each cache until now. */
+    List<CallCount> calls() {
+        List<CallCount> all = new ArrayList<>();
         for (int cache = 0; cache < subjects.size(); cache++) {
-            long calls = sum(cache, Status::calls);
-            long failed = sum(cache, Status::failed);
-            all.add(new DrillListener.Calls(
-                    subjects.get(cache).name(),
-                    (calls - callsBefore[cache]) * 1_000_000_000 / Math.max(1, nanos),
-                    failed - failedBefore[cache]));
-            callsBefore[cache] = calls;
-            failedBefore[cache] = failed;
+            all.add(new CallCount(
+                    subjects.get(cache).name(), sum(cache, Status::calls), sum(cache, Status::failed), 0));
         }
         return all;
     }

@@ -5,14 +5,16 @@ import dev.lockstep.drill.Figures;
 import java.io.Serializable;
 
 /**
- * How many calls one client has made until some moment.
+ * How many calls one client or cache has made until some moment.
  *
  * @param unconfirmed how many of the failed calls are writes as in {@link Figures#unconfirmed}
  */
 public record CallCount(String client, long ok, long failed, long unconfirmed) implements Serializable {
 
+    static final CallCount NONE = new CallCount("", 0, 0, 0);
+
     /** What the client has done in the given time since an earlier count. */
-    public DrillListener.Calls since(CallCount before, long nanos) {
+    DrillListener.Calls since(CallCount before, long nanos) {
         return new DrillListener.Calls(
                 client,
                 (ok - before.ok) * 1_000_000_000 / Math.max(1, nanos),

@@ -10,11 +10,13 @@ import dev.lockstep.local.LocalRedis;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** The Redis servers of a drill, with its clock. It starts and observes them, injects the faults, and waits for recovery. */
@@ -34,6 +36,7 @@ public final class DrilledServers implements AutoCloseable {
     private final ServerPoller poller;
     private final StrayReplicas strayReplicas;
     private final Placement placement;
+    private final Map<String, CallCount> shownCounts = new HashMap<>();
     private @Nullable Addresses addresses;
     private volatile long origin;
     private long progressShownAt;
@@ -112,13 +115,17 @@ public final class DrilledServers implements AutoCloseable {
         listener.onFault(now(), what);
     }
 
-    /** Reports progress once a second at most. {@code calls} gets the nanoseconds since the last report. */
-    public void reportProgress(long length, LongFunction<List<DrillListener.Calls>> calls) {
+    /** Reports the calls since the last report, once a second at most. */
+    public void reportProgress(long length, Supplier<List<CallCount>> counts) {
         long now = now();
         if (now - progressShownAt >= SECOND) {
-            long since = now - progressShownAt;
+            List<DrillListener.Calls> calls = new ArrayList<>();
+            for (CallCount count : counts.get()) {
+                calls.add(count.since(shownCounts.getOrDefault(count.client(), CallCount.NONE), now - progressShownAt));
+                shownCounts.put(count.client(), count);
+            }
             progressShownAt = now;
-            listener.onProgress(new DrillListener.Progress(now, length, observed.primaries(), calls.apply(since)));
+            listener.onProgress(new DrillListener.Progress(now, length, observed.primaries(), calls));
         }
     }
 
