@@ -8,7 +8,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.stream.Collectors;
 
 /**
  * What happened in one drill of copies, as data. {@link CopyReport} shows it.
@@ -142,7 +141,7 @@ public record CopyResult(
         if (beside > 0) {
             all.add(beside + "*kill-copier@meanwhile");
         }
-        return all.stream().collect(Collectors.joining(","));
+        return String.join(",", all);
     }
 
     /** The result as text, with one line for each fault and finding. */

@@ -44,6 +44,7 @@ final class Copier implements AutoCloseable {
 
     private final List<String> program;
     private final Supplier<List<String>> input;
+    private final Consumer<CopierState> states;
     private final Consumer<Ending> endings;
     private final List<String> keyByKeyReports = new CopyOnWriteArrayList<>();
     private @Nullable Process process;
@@ -52,22 +53,15 @@ final class Copier implements AutoCloseable {
     private Loss loss = Loss.UNEXPECTED;
     private int refusals;
     private volatile CopierState state = CopierState.NONE;
-    private volatile Consumer<CopierState> stateListener = now -> {};
 
     /**
-     * @param program the command line that starts the JVM
+     * @param main the program, which gets a heap of 256 MB
      * @param input the lines that the next process reads
+     * @param states receives every state, on the thread that reads the copier's output
      * @param endings receives every copier that ends by itself, except at an expected loss
      */
-    Copier(List<String> program, Supplier<List<String>> input, Consumer<Ending> endings) {
-        this.program = program;
-        this.input = input;
-        this.endings = endings;
-    }
-
-    /** The command line for this main class, with a heap of 256 MB. */
-    static List<String> program(Class<?> main) {
-        return List.of(
+    Copier(Class<?> main, Supplier<List<String>> input, Consumer<CopierState> states, Consumer<Ending> endings) {
+        this.program = List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-Xmx256m",
                 "-XX:+UseSerialGC",
@@ -75,11 +69,9 @@ final class Copier implements AutoCloseable {
                 "-cp",
                 System.getProperty("java.class.path"),
                 main.getName());
-    }
-
-    /** The listener receives every state, on the thread that reads the copier's output. */
-    void listener(Consumer<CopierState> listener) {
-        stateListener = listener;
+        this.input = input;
+        this.states = states;
+        this.endings = endings;
     }
 
     synchronized void loss(Loss next) {
@@ -126,7 +118,7 @@ final class Copier implements AutoCloseable {
                     last = line;
                 } else if (isPresent(one)) {
                     state = now;
-                    stateListener.accept(now);
+                    states.accept(now);
                 }
             }
         } catch (IOException e) {

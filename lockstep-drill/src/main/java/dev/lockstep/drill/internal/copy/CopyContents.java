@@ -44,7 +44,6 @@ final class CopyContents {
     record Held(String type, long expires, List<String> elements) {}
 
     private static final int PAGE = 500;
-    private static final long WAIT_SECONDS = 20;
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
     private static final String CHECKPOINTS = "lockstep:ck:";
     private static final Pattern DATABASE = Pattern.compile("(?m)^db(\\d+):");
@@ -131,7 +130,7 @@ final class CopyContents {
 
     private static <T> T await(CompletionStage<T> reply) {
         return reply.toCompletableFuture()
-                .orTimeout(WAIT_SECONDS, TimeUnit.SECONDS)
+                .orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS)
                 .join();
     }
 

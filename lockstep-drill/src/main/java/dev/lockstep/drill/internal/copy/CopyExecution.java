@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** One run of a copy drill: its servers, its writer, its copier and its faults. */
@@ -46,6 +47,7 @@ public final class CopyExecution implements AutoCloseable {
     private final EmptySource emptySource;
     private final CopyStriker striker;
     private final List<CopyResult.Struck> struck = new ArrayList<>();
+    private final List<CopyResult.Kill> kills = new ArrayList<>();
     private final List<CopyResult.Sample> samples = new ArrayList<>();
     private final List<String> restarts = new ArrayList<>();
     private final List<String> endings = new ArrayList<>();
@@ -68,13 +70,9 @@ public final class CopyExecution implements AutoCloseable {
         this.plan = plan;
         this.source = source;
         this.target = target;
-        this.copier = new Copier(
-                Copier.program(copierMain),
-                () -> List.of(
-                        source.side().uriForCopier(),
-                        target.uriForCopier(),
-                        folder.resolve("spool").toString()),
-                this::ended);
+        String spool = folder.resolve("spool").toString();
+        Supplier<List<String>> input = () -> List.of(source.side().uriForCopier(), target.uriForCopier(), spool);
+        this.copier = new Copier(copierMain, input, this::sampled, this::ended);
         this.emptySource = new EmptySource(source, target, copier, waiter, System::currentTimeMillis);
         this.striker = new CopyStriker(source, target, copier, emptySource, waiter, this::killed);
     }
@@ -94,7 +92,7 @@ public final class CopyExecution implements AutoCloseable {
         listener.onPhase("starting servers: " + plan.source().id() + " and "
                 + plan.target().id());
         CompletableFuture<CopySide> starting = CompletableFuture.supplyAsync(
-                () -> CopySide.start("target", plan.target(), false, settings.serverBin()));
+                () -> CopySide.start("target", plan.target(), false, settings.serverBin(), null));
         try (CopySource source = new CopySource(plan, settings, new Waiter(System::nanoTime));
                 CopySide target = Waiter.join(starting)) {
             Path folder = Files.createTempDirectory("lockstep-drill-");
@@ -134,8 +132,10 @@ public final class CopyExecution implements AutoCloseable {
         listener.onFault(now(), "the copier ended by itself: " + ending.why());
     }
 
-    /** Records that nothing is copied until the next copier reports its state. */
-    private synchronized void killed(long at) {
+    /** Records the kill, and that nothing is copied until the next copier reports its state. */
+    private synchronized void killed(CopierState before) {
+        long at = now();
+        kills.add(new CopyResult.Kill(at, before.phase()));
         lastPhase = SyncProgress.Phase.CONNECTING;
         samples.add(new CopyResult.Sample(at, lastPhase, 0, 0, source.acknowledged()));
     }
@@ -169,7 +169,6 @@ public final class CopyExecution implements AutoCloseable {
         source.writer().start();
         listener.onPhase("copying");
         origin = System.nanoTime();
-        copier.listener(this::sampled);
         copier.start();
         KnownValues knownValues = source.knownValues();
         if (knownValues != null) {
@@ -246,13 +245,9 @@ public final class CopyExecution implements AutoCloseable {
         beforeJudging.accept(target);
         CopyJudgement judgement = new CopyJudgement(source, target, waiter);
         problems.forEach(judgement::doubt);
-        judgement.add(new CopyResult.Judged(
-                "copiers that gave up", 1L + struck.size(), endings.size(), CopyJudge.some(endings)));
-        judgement.add(new CopyResult.Judged(
-                "in step at the end",
-                1,
-                inStep ? 0 : 1,
-                inStep ? List.of() : List.of("after " + Words.duration(LIVE_BOUND) + ": " + state)));
+        judgement.add(CopyJudge.finding("copiers that gave up", 1L + struck.size(), endings));
+        List<String> behind = inStep ? List.of() : List.of("after " + Words.duration(LIVE_BOUND) + ": " + state);
+        judgement.add(CopyJudge.finding("in step at the end", 1, behind));
         emptySource.findings().forEach(judgement::add);
         listener.onPhase("comparing type by type");
         Map<String, Held> inTarget = judgement.compare();
@@ -271,7 +266,7 @@ public final class CopyExecution implements AutoCloseable {
                     length,
                     servers,
                     struck,
-                    striker.kills(),
+                    kills,
                     restarts,
                     samples,
                     new CopyResult.Figures(

@@ -17,12 +17,11 @@ final class CopyJudge {
 
     private CopyJudge() {}
 
-    /** What differs, in words, by key. */
-    static Map<String, String> differences(Map<String, Held> source, Map<String, Held> target) {
-        return differences(source, target, 0);
-    }
-
-    /** @param slackMillis how far two times of expiry may be apart */
+    /**
+     * What differs, in words, by key.
+     *
+     * @param slackMillis how far two times of expiry may be apart
+     */
     static Map<String, String> differences(Map<String, Held> source, Map<String, Held> target, long slackMillis) {
         Map<String, String> found = new TreeMap<>();
         Set<String> keys = new TreeSet<>(source.keySet());
@@ -102,15 +101,19 @@ final class CopyJudge {
         if (!refused) {
             evidence.add("the copy did not say that the source has lost its data");
         }
-        evidence.addAll(some(lost));
+        evidence.addAll(some(sentences(lost)));
         return new CopyResult.Judged(
                 "keys that an empty source took from the target", keys, lost.size() + (refused ? 0 : 1), evidence);
     }
 
-    /** The first few entries, as evidence. */
-    static List<String> some(Map<String, String> all) {
-        return all.entrySet().stream()
-                .limit(EVIDENCE)
+    /** The finding of a judge that has one sentence for each wrong item. */
+    static CopyResult.Judged finding(String judge, long judged, List<String> wrong) {
+        return new CopyResult.Judged(judge, judged, wrong.size(), some(wrong));
+    }
+
+    /** Each key, followed by what is wrong with it. */
+    static List<String> sentences(Map<String, String> byKey) {
+        return byKey.entrySet().stream()
                 .map(each -> each.getKey() + " " + each.getValue())
                 .toList();
     }

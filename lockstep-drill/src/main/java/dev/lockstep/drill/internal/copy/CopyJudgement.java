@@ -76,7 +76,7 @@ final class CopyJudgement {
                     return different.isEmpty();
                 },
                 SETTLES_WITHIN);
-        add(new Judged("keys that differ, read type by type", judged, different.size(), CopyJudge.some(different)));
+        add(CopyJudge.finding("keys that differ, read type by type", judged, CopyJudge.sentences(different)));
         return inTarget;
     }
 
@@ -87,23 +87,18 @@ final class CopyJudgement {
      */
     void checkLedger(Map<String, Held> inTarget) {
         CopyLedger ledger = source.writer().ledger();
-        boolean rewritten = source.mayBeRewritten();
-        List<String> elements = rewritten
-                ? CopyJudge.doubledElements(inTarget)
-                : CopyJudge.wrongElements(ledger.pushed(), ledger.perhapsPushed(), inTarget);
-        add(new Judged(
-                rewritten ? "elements that are there twice" : "elements pushed that are not there exactly once",
-                ledger.pushed().size(),
-                elements.size(),
-                CopyJudge.some(elements)));
-        if (!rewritten) {
-            Map<String, String> sums = CopyJudge.wrongSums(ledger.sums(), inTarget);
-            add(new Judged(
-                    "counters that have not grown by what was acknowledged",
-                    ledger.sums().size(),
-                    sums.size(),
-                    CopyJudge.some(sums)));
+        int pushed = ledger.pushed().size();
+        if (source.mayBeRewritten()) {
+            add(CopyJudge.finding("elements that are there twice", pushed, CopyJudge.doubledElements(inTarget)));
+            return;
         }
+        List<String> elements = CopyJudge.wrongElements(ledger.pushed(), ledger.perhapsPushed(), inTarget);
+        add(CopyJudge.finding("elements pushed that are not there exactly once", pushed, elements));
+        List<String> sums = CopyJudge.sentences(CopyJudge.wrongSums(ledger.sums(), inTarget));
+        add(CopyJudge.finding(
+                "counters that have not grown by what was acknowledged",
+                ledger.sums().size(),
+                sums));
     }
 
     /** Reads the known values at the target a last time, and adds all that were wrong. */

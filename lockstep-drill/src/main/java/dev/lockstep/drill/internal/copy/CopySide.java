@@ -30,12 +30,10 @@ final class CopySide implements AutoCloseable {
         this.deployment = deployment;
     }
 
-    /** @param links whether the links between its servers can be cut */
-    static CopySide start(String name, Kind kind, boolean links, @Nullable Path serverBin) {
-        return start(name, kind, links, serverBin, null);
-    }
-
-    /** @param refusal null if the servers allow PSYNC */
+    /**
+     * @param links whether the links between its servers can be cut
+     * @param refusal null if the servers allow PSYNC
+     */
     static CopySide start(
             String name, Kind kind, boolean links, @Nullable Path serverBin, @Nullable SourceWithoutPsync refusal) {
         LocalRedis plan = switch (kind) {
@@ -118,11 +116,6 @@ final class CopySide implements AutoCloseable {
     LocalServer primary(int pick) {
         List<LocalServer> primaries = deployment.primaries();
         return primaries.get(pick % primaries.size());
-    }
-
-    /** The data nodes that follow this one. */
-    List<LocalServer> replicas(LocalServer primary) {
-        return deployment.replicas(primary);
     }
 
     /** Whether every shard has one primary, which answers, and every other data node follows one and is in sync. */

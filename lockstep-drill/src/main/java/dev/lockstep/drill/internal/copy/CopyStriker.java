@@ -12,10 +12,9 @@ import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.SyncProgress;
 import io.lettuce.core.cluster.SlotHash;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongConsumer;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
 /** Injects and heals the faults of a copy drill, one after another. A fault is over when both deployments have recovered. */
@@ -34,17 +33,16 @@ final class CopyStriker {
     private final EmptySource emptySource;
     private final KeywiseFaults keywise;
     private final Waiter waiter;
-    private final LongConsumer killed;
-    private final List<CopyResult.Kill> kills = new ArrayList<>();
+    private final Consumer<CopierState> killed;
 
-    /** @param killed receives the time at which each copier was killed */
+    /** @param killed receives the last state of each copier that was killed */
     CopyStriker(
             CopySource source,
             CopySide target,
             Copier copier,
             EmptySource emptySource,
             Waiter waiter,
-            LongConsumer killed) {
+            Consumer<CopierState> killed) {
         this.killed = killed;
         this.source = source;
         this.target = target;
@@ -64,11 +62,6 @@ final class CopyStriker {
 
     KeywiseFaults keywise() {
         return keywise;
-    }
-
-    /** Every copier that was killed until now. */
-    synchronized List<CopyResult.Kill> kills() {
-        return List.copyOf(kills);
     }
 
     /**
@@ -122,18 +115,9 @@ final class CopyStriker {
     }
 
     private void replaceCopier(int pauseMillis) throws InterruptedException {
-        killCopier();
+        killed.accept(copier.kill());
         TimeUnit.MILLISECONDS.sleep(pauseMillis);
         copier.start();
-    }
-
-    private void killCopier() {
-        CopierState before = copier.kill();
-        long at = waiter.clock().getAsLong();
-        synchronized (this) {
-            kills.add(new CopyResult.Kill(at, before.phase()));
-        }
-        killed.accept(at);
     }
 
     /** Kills the source's replication connections, including those of its replicas, or all client connections of the target. */
@@ -165,7 +149,7 @@ final class CopyStriker {
     String lose(Strike strike) throws InterruptedException {
         CopySide side = source.side();
         LocalServer primary = side.primary(strike.pick());
-        List<LocalServer> replicas = side.replicas(primary);
+        List<LocalServer> replicas = side.deployment().replicas(primary);
         LocalServer next = replicas.stream()
                 .filter(replica ->
                         CopySide.replication(replica, "connected_slaves").equals("0"))
@@ -211,7 +195,7 @@ final class CopyStriker {
     }
 
     String exchange(Strike strike) throws InterruptedException {
-        killCopier();
+        killed.accept(copier.kill());
         source.exchange(strike);
         copier.start();
         if (strike.killsToo()) {

@@ -154,7 +154,10 @@ final class CopyWriter implements AutoCloseable {
     private void sendAll(List<CopyWrite> batch) {
         List<CompletableFuture<?>> replies = new ArrayList<>();
         for (CopyWrite write : batch) {
-            replies.add(write.parts().isEmpty() ? sent(write) : transaction(write));
+            replies.add(
+                    write.parts().isEmpty()
+                            ? sent(source.primary().within(TIMEOUT).async(), write)
+                            : transaction(write));
         }
         for (int i = 0; i < replies.size(); i++) {
             settle(batch.get(i), replies.get(i));
@@ -166,10 +169,6 @@ final class CopyWriter implements AutoCloseable {
                 closeExclusive(batch.get(i).someKey());
             }
         }
-    }
-
-    private CompletableFuture<?> sent(CopyWrite write) {
-        return sent(source.primary().within(TIMEOUT).async(), write);
     }
 
     private static CompletableFuture<?> sent(RedisAsyncCommands<String, String> on, CopyWrite write) {

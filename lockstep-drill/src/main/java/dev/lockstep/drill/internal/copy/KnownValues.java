@@ -86,8 +86,7 @@ final class KnownValues implements AutoCloseable {
     }
 
     synchronized CopyResult.Judged finding() {
-        return new CopyResult.Judged(
-                "values read at the target that the source did not have", judged, wrong.size(), CopyJudge.some(wrong));
+        return CopyJudge.finding("values read at the target that the source did not have", judged, wrong);
     }
 
     @Override

@@ -51,10 +51,7 @@ record SourceWithoutPsync(Changes changes, boolean renamed) {
         List<String> wrong = said.isEmpty()
                 ? List.of("no copier said that it copies key by key")
                 : said.stream().filter(how -> !how.contains(expected)).toList();
-        return new CopyResult.Judged(
-                "copiers that went another way than key by key, " + way,
-                Math.max(1, said.size()),
-                wrong.size(),
-                CopyJudge.some(wrong));
+        return CopyJudge.finding(
+                "copiers that went another way than key by key, " + way, Math.max(1, said.size()), wrong);
     }
 }

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 class CopyControlIT {
 
     private static CopySide side(String name) {
-        return CopySide.start(name, STANDALONE, false, DrillFixtures.serverBin());
+        return CopySide.start(name, STANDALONE, false, DrillFixtures.serverBin(), null);
     }
 
     private static void write(LocalServer server, String... commands) {
@@ -63,13 +63,15 @@ class CopyControlIT {
                 CopySide target = side("target")) {
             write(source.deployment().primary(), ALL);
             write(target.deployment().primary(), ALL);
-            assertThat(CopyJudge.differences(CopyContents.of(source), CopyContents.of(target)))
+            assertThat(CopyJudge.differences(CopyContents.of(source), CopyContents.of(target), 0))
                     .isEmpty();
             harms.values().forEach(harm -> write(target.deployment().primary(), harm));
-            assertThat(CopyJudge.differences(CopyContents.of(source), CopyContents.of(target)))
+            assertThat(CopyJudge.differences(CopyContents.of(source), CopyContents.of(target), 0))
                     .containsOnlyKeys(harms.keySet());
             assertThat(CopyJudge.differences(
-                            CopyContents.of(source, List.of("set", "hash")), CopyContents.of(target, List.of("set"))))
+                            CopyContents.of(source, List.of("set", "hash")),
+                            CopyContents.of(target, List.of("set")),
+                            0))
                     .containsOnlyKeys("set", "hash");
         }
     }

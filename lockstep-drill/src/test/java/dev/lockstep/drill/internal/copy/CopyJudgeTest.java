@@ -31,26 +31,26 @@ class CopyJudgeTest {
 
     @Test
     void findsNothingWhereNothingDiffers() {
-        assertThat(CopyJudge.differences(SOURCE, Map.copyOf(SOURCE))).isEmpty();
+        assertThat(CopyJudge.differences(SOURCE, Map.copyOf(SOURCE), 0)).isEmpty();
     }
 
     @Test
     void findsWhatIsMissingAndWhatIsTooMuch() {
-        assertThat(CopyJudge.differences(SOURCE, without("list:1")))
+        assertThat(CopyJudge.differences(SOURCE, without("list:1"), 0))
                 .containsOnly(Map.entry("list:1", "is missing in the target"));
-        assertThat(CopyJudge.differences(SOURCE, with("list:9", new Held("list", -1, List.of("e")))))
+        assertThat(CopyJudge.differences(SOURCE, with("list:9", new Held("list", -1, List.of("e"))), 0))
                 .containsOnly(Map.entry("list:9", "is only in the target"));
     }
 
     @Test
     void findsAnotherTypeTimeOrValue() {
-        assertThat(CopyJudge.differences(SOURCE, with("list:1", new Held("set", -1, List.of("e1", "e2"))))
+        assertThat(CopyJudge.differences(SOURCE, with("list:1", new Held("set", -1, List.of("e1", "e2"))), 0)
                         .get("list:1"))
                 .isEqualTo("is a list in the source and a set in the target");
-        assertThat(CopyJudge.differences(SOURCE, with("list:2", new Held("list", 1_001, List.of("e3"))))
+        assertThat(CopyJudge.differences(SOURCE, with("list:2", new Held("list", 1_001, List.of("e3"))), 0)
                         .get("list:2"))
                 .startsWith("expires at 1000 in the source and at 1001 in the target");
-        assertThat(CopyJudge.differences(SOURCE, with("list:1", new Held("list", -1, List.of("e2"))))
+        assertThat(CopyJudge.differences(SOURCE, with("list:1", new Held("list", -1, List.of("e2"))), 0)
                         .get("list:1"))
                 .isEqualTo(
                         "is a list of 2 in the source and 1 in the target, the first that differs: \"e1\" and \"e2\"");

@@ -26,7 +26,7 @@ class KeywiseControlIT {
                 CopyDrillSettings.random(4).withoutPsync(Changes.TRACKING).withServerBin(DrillFixtures.serverBin());
         Waiter waiter = new Waiter(System::nanoTime);
         try (CopySource source = new CopySource(CopyPlan.of(settings), settings, waiter);
-                CopySide target = CopySide.start("target", Kind.STANDALONE, false, DrillFixtures.serverBin())) {
+                CopySide target = CopySide.start("target", Kind.STANDALONE, false, DrillFixtures.serverBin(), null)) {
             KnownValues knownValues = Objects.requireNonNull(source.knownValues());
             LocalServer server = target.deployment().primary();
             knownValues.next();
@@ -50,14 +50,14 @@ class KeywiseControlIT {
 
     @Test
     void theComparisonTellsDatabasesApart() {
-        try (CopySide side = CopySide.start("source", Kind.STANDALONE, false, DrillFixtures.serverBin())) {
+        try (CopySide side = CopySide.start("source", Kind.STANDALONE, false, DrillFixtures.serverBin(), null)) {
             LocalServer server = side.deployment().primary();
             server.command("SET", "key", "value");
             server.command("COPY", "key", "key", "DB", "1");
             var before = CopyContents.of(side);
             server.command("SWAPDB", "1", "2");
 
-            assertThat(CopyJudge.differences(before, CopyContents.of(side))).containsOnlyKeys("db1 key", "db2 key");
+            assertThat(CopyJudge.differences(before, CopyContents.of(side), 0)).containsOnlyKeys("db1 key", "db2 key");
         }
     }
 }
