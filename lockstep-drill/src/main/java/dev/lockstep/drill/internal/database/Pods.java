@@ -12,7 +12,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.ToLongFunction;
@@ -196,20 +195,20 @@ final class Pods implements AutoCloseable {
     /** Why the history cannot prove that the cache was correct; null if it can. */
     @Nullable
     String problem(int cache) {
-        List<String> problems = new ArrayList<>();
-        logs.stream()
-                .map(pod -> pod.get(cache).problem())
-                .filter(Objects::nonNull)
-                .forEach(problems::add);
+        for (List<Log> pod : logs) {
+            if (pod.get(cache).problem() != null) {
+                return pod.get(cache).problem();
+            }
+        }
         long fewest = status(cache).mapToLong(pod -> pod.counts().hits()).min().orElse(0);
         if (fewest < FEWEST_HITS) {
-            problems.add("Redis answered only " + fewest + " reads of one pod; " + FEWEST_HITS + " are needed");
+            return "Redis answered only " + fewest + " reads of one pod; " + FEWEST_HITS + " are needed";
         }
         Caching.Counts counts = counts(cache);
         if (!subjects.get(cache).isControl() && (counts.nearHits() == 0 || counts.refreshes() == 0)) {
-            problems.add("No near cache answered a read, or no value was refreshed");
+            return "No near cache answered a read, or no value was refreshed";
         }
-        return problems.isEmpty() ? null : problems.get(0);
+        return null;
     }
 
     @Override

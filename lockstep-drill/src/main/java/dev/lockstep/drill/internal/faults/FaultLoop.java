@@ -162,16 +162,14 @@ public final class FaultLoop {
         if (observedShard.nodes(NodeLane.State.REPLICA).size() < needed) {
             return false; // in the middle of a failover none may be in sync
         }
-        boolean alone = running.stream().noneMatch(other -> other.run.fault().kind() == fault.kind());
+        List<Fault> others = running.stream().map(other -> other.run.fault()).toList();
         if (fault.has(Trait.COMPANION)) {
             boolean sentinel = fault.row().target() == Target.SENTINEL;
-            return alone
-                    && (!sentinel
-                            || running.stream()
-                                    .noneMatch(other -> other.run.fault().row().target() == Target.SENTINEL));
+            return others.stream()
+                    .noneMatch(other -> other.kind() == fault.kind()
+                            || (sentinel && other.row().target() == Target.SENTINEL));
         }
-        boolean bearable = running.stream()
-                .map(other -> other.run.fault())
+        boolean bearable = others.stream()
                 .allMatch(other -> other.has(Trait.COMPANION) || Schedule.mayOverlap(fault, other, observed.count()));
         return bearable && (running.isEmpty() ? poller.isWhole() : isReady(fault, shard));
     }

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 final class ObservedShard {
     private static final class NodeStates {
         final List<NodeLane.Span> spans = new ArrayList<>();
-        NodeLane.@Nullable State state;
+        NodeLane.State state = NodeLane.State.DOWN;
         long since;
 
         @Nullable
@@ -27,10 +27,6 @@ final class ObservedShard {
         long before;
 
         void become(NodeLane.State next, long at) {
-            if (state == null) {
-                state = NodeLane.State.DOWN;
-                since = 0;
-            }
             if (next != state) {
                 if (at > since) {
                     spans.add(new NodeLane.Span(state, since, at));
@@ -55,11 +51,7 @@ final class ObservedShard {
     }
 
     private NodeStates statesOf(String node) {
-        return statesByNode.computeIfAbsent(node, name -> {
-            NodeStates states = new NodeStates();
-            states.become(NodeLane.State.DOWN, 0);
-            return states;
-        });
+        return statesByNode.computeIfAbsent(node, name -> new NodeStates());
     }
 
     /** The node answered. */
@@ -102,8 +94,7 @@ final class ObservedShard {
 
     /** A node that says it is primary is the primary if it continues the history, or if no other primary is up. */
     private boolean takesOver(ReplicationInfo info) {
-        NodeStates known = primary == null ? null : statesByNode.get(primary);
-        return known == null || known.state != NodeLane.State.PRIMARY || history.equals(info.parentHistory());
+        return !isPrimaryUp() || history.equals(info.parentHistory());
     }
 
     /** The node did not answer, and why. */
@@ -166,7 +157,7 @@ final class ObservedShard {
         List<NodeLane> all = new ArrayList<>();
         statesByNode.forEach((name, states) -> {
             List<NodeLane.Span> spans = new ArrayList<>(states.spans);
-            if (states.state != null && until > states.since) {
+            if (until > states.since) {
                 spans.add(new NodeLane.Span(states.state, states.since, until));
             }
             all.add(new NodeLane(name, spans));

@@ -86,11 +86,9 @@ public final class ObservedShards {
     }
 
     private int shardFollowed(ReplicationInfo info) {
-        if (info.role() != Role.REPLICA || info.primary() == null) {
-            return -1;
-        }
-        String followed = nodeAt.get(info.primary().port());
-        return followed == null ? -1 : shardOf(followed);
+        return info.role() != Role.REPLICA || info.primary() == null
+                ? -1
+                : shardAt(info.primary().port());
     }
 
     /** The node did not answer, and why. */

@@ -155,10 +155,7 @@ public final class ServerPoller implements AutoCloseable {
      */
     public boolean isWhole() {
         Map<String, Integer> ports = ports();
-        if (!observed.isWhole(ports)) {
-            return false;
-        }
-        return disagreeing(ports).isEmpty();
+        return observed.isWhole(ports) && disagreeing(ports).isEmpty();
     }
 
     /** The Sentinels or cluster nodes whose view differs from what the data nodes report about themselves. */
