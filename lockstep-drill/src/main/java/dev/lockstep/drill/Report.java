@@ -35,11 +35,11 @@ public final class Report {
         page.tile(
                 "Longest time without a write",
                 table,
-                client -> ClientTable.stall(client.figures().writes()));
+                client -> Words.millis(client.figures().writes().stall()));
         page.tile(
                 "Longest time without a read",
                 table,
-                client -> ClientTable.stall(client.figures().reads()));
+                client -> Words.millis(client.figures().reads().stall()));
 
         page.timeline(TimelinePicture.of(result), result.faults());
         page.colour("var(--bad)", "below the line: calls failed; above: promises broken");

@@ -44,20 +44,17 @@ public final class ClientTable {
                 client -> client.figures().unknownOutcomes());
         table.figure(Words.UNCONFIRMED, UNCONFIRMED_MEANING, client -> unconfirmed(client.figures()));
         table.figure(
-                "longest time without a write", client -> stall(client.figures().writes()));
+                "longest time without a write",
+                client -> Words.millis(client.figures().writes().stall()));
         table.figure(
-                "longest time without a read", client -> stall(client.figures().reads()));
+                "longest time without a read",
+                client -> Words.millis(client.figures().reads().stall()));
         table.figure("longest call", client -> longest(client.figures()));
         table.figure("write, median and p99", client -> pair(client.figures().writes()));
         table.figure("read, median and p99", client -> pair(client.figures().reads()));
         table.figure("reads served by a replica", client -> replicaReads(client.figures()));
         table.count("rollbacks reported", client -> client.figures().told());
         return table;
-    }
-
-    /** The longest time in which no such call succeeded. */
-    public static String stall(Figures.Times times) {
-        return Words.millis(times.stall());
     }
 
     /** One sentence for each promise that the client did not make, and one for what was judged instead of a report of losses. */

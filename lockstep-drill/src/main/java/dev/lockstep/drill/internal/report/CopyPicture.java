@@ -60,12 +60,9 @@ public final class CopyPicture {
     private void faults() {
         for (int i = 0; i < result.struck().size(); i++) {
             CopyResult.Struck one = result.struck().get(i);
-            double from = axis.x(one.fromNanos());
-            double healed = Math.max(axis.x(one.healedNanos()), from + 1.5);
             svg.add("<g><title>%s: %s</title>", one.fault().id(), one.victim());
-            axis.band(BANDS, from, healed, "var(--fault-fill)");
-            axis.band(BANDS, healed, axis.x(one.wholeNanos()), "var(--settle-fill)");
-            axis.badge(from, i + 1);
+            axis.fault(BANDS, one.fromNanos(), one.healedNanos(), one.wholeNanos());
+            axis.badge(axis.x(one.fromNanos()), i + 1);
             svg.add("</g>");
         }
         result.kills().forEach(kill -> {
@@ -95,15 +92,11 @@ public final class CopyPicture {
     private void lag() {
         double most = Math.max(
                 1, result.samples().stream().mapToLong(Sample::lagBytes).max().orElse(1));
-        chart(LAG, "behind", Words.number(Math.round(most / 1024)) + " KiB", "var(--bad)", lagPoints(most));
-    }
-
-    private String lagPoints(double most) {
         StringBuilder points = new StringBuilder();
         for (Sample sample : result.samples()) {
             point(points, axis.x(sample.atNanos()), LAG + CHART - sample.lagBytes() / most * CHART);
         }
-        return points.toString();
+        chart(LAG, "behind", Words.number(Math.round(most / 1024)) + " KiB", "var(--bad)", points.toString());
     }
 
     /** Acknowledged writes per second, each bucket from the first and last count in it. */

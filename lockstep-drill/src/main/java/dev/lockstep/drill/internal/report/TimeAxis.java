@@ -56,8 +56,14 @@ public final class TimeAxis {
                 .toList();
     }
 
-    /** Draws a period as a background band. */
-    void band(double top, double from, double to, String fill) {
+    /** Draws a fault as two background bands: until it was healed, and from then until the servers had recovered. */
+    void fault(double top, long fromNanos, long healedNanos, long recoveredNanos) {
+        double healed = Math.max(x(healedNanos), x(fromNanos) + 1.5);
+        band(top, x(fromNanos), healed, "var(--fault-fill)");
+        band(top, healed, x(recoveredNanos), "var(--settle-fill)");
+    }
+
+    private void band(double top, double from, double to, String fill) {
         if (to > from) {
             svg.add(
                     "<rect x=\"%.1f\" y=\"%.0f\" width=\"%.1f\" height=\"%.1f\" fill=\"" + fill + "\"/>",

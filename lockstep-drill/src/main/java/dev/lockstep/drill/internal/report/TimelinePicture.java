@@ -87,11 +87,8 @@ public final class TimelinePicture {
         for (int i = 0; i < faults.size(); i++) {
             FaultWindow fault = faults.get(i);
             double from = axis.x(fault.fromNanos());
-            double healed = Math.max(axis.x(fault.healedNanos()), from + 1.5);
-            double settled = Math.max(axis.x(fault.settledNanos()), healed);
             svg.add("<g><title>%s</title>", fault.text());
-            axis.band(BANDS, from, healed, "var(--fault-fill)");
-            axis.band(BANDS, healed, settled, "var(--settle-fill)");
+            axis.fault(BANDS, fault.fromNanos(), fault.healedNanos(), fault.settledNanos());
             svg.add(
                     "<line x1=\"%.1f\" x2=\"%.1f\" y1=\"22\" y2=\"%.1f\" stroke=\"var(--fault)\" stroke-width=\"1.2\"/>",
                     from, from, bottom);
@@ -234,11 +231,11 @@ public final class TimelinePicture {
         long bucket = bucketMillis() * 1_000_000;
         for (int i = 0; i < lower.size(); i++) {
             double y = bottom - scale * (lower.get(i) + (upper.isEmpty() ? 0 : upper.get(i)));
-            String from = String.format(Locale.ROOT, "%.1f", axis.x(i * bucket));
-            String to = String.format(Locale.ROOT, "%.1f", axis.x((i + 1) * bucket));
-            String height = String.format(Locale.ROOT, "%.1f", y);
-            path.append(i == 0 ? "M" + from + " " + bottom + "L" : "L").append(from + " " + height + "L" + to + " ");
-            path.append(height);
+            double from = axis.x(i * bucket);
+            if (i == 0) {
+                path.append(String.format(Locale.ROOT, "M%.1f %s", from, bottom));
+            }
+            path.append(String.format(Locale.ROOT, "L%.1f %.1fL%.1f %.1f", from, y, axis.x((i + 1) * bucket), y));
         }
         svg.add("<path d=\"%s L%.1f %.1fZ\" fill=\"" + fill + "\"/>", path.toString(), TimeAxis.RIGHT, bottom);
     }
