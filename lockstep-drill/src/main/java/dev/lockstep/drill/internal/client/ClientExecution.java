@@ -12,7 +12,6 @@ import dev.lockstep.drill.internal.faults.FaultLoop;
 import dev.lockstep.drill.internal.faults.ObservedShards;
 import dev.lockstep.drill.internal.faults.Schedule;
 import dev.lockstep.drill.internal.faults.SlotOwners;
-import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalProcess;
 import dev.lockstep.local.LocalServer;
 import java.time.Duration;
@@ -33,7 +32,6 @@ public final class ClientExecution implements AutoCloseable {
     private final List<Subject.Connector> clients;
     private final DrillListener listener;
     private final DrilledServers servers;
-    private final LocalDeployment deployment;
     private final ObservedShards observed;
 
     private ClientExecution(DrillSettings settings, List<Subject.Connector> clients, DrillListener listener) {
@@ -42,7 +40,6 @@ public final class ClientExecution implements AutoCloseable {
         this.clients = clients;
         this.listener = listener;
         this.servers = DrilledServers.start(settings.topology(), settings.serverBin(), System::nanoTime, listener);
-        this.deployment = servers.deployment();
         this.observed = servers.observed();
     }
 
@@ -65,7 +62,7 @@ public final class ClientExecution implements AutoCloseable {
     private DrillResult play() throws InterruptedException {
         listener.onPhase("connecting clients");
         DrillEndpoint endpoint = settings.endpoint();
-        List<String> uris = endpoint == null ? List.of(deployment.uri()) : servers.behind(endpoint);
+        List<String> uris = endpoint == null ? List.of(servers.deployment().uri()) : servers.behind(endpoint);
         if (schedule.pausesApplication()) {
             try (ApplicationProcess application = new ApplicationProcess(uris, settings, observed::roles)) {
                 return play(application, application.process());
@@ -117,7 +114,7 @@ public final class ClientExecution implements AutoCloseable {
                 .anyMatch(span -> span.state() == NodeLane.State.REPLICA);
         ClientJudge.Conditions conditions =
                 new ClientJudge.Conditions(windows, end, replicaWasUp, faults.problem(), settings.endpoint() != null);
-        IntFunction<@Nullable LocalServer> owners = SlotOwners.holders(deployment, observed.count());
+        IntFunction<@Nullable LocalServer> owners = SlotOwners.holders(servers.deployment(), observed.count());
         List<ClientResult> results = records.stream()
                 .map(client ->
                         client.result(observed.changes(), servers.placement().snapshot(), owners, conditions))

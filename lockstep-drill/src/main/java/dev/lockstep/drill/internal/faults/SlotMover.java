@@ -85,9 +85,15 @@ public final class SlotMover {
      * those slots. Once it loses them, it follows the node that replaced it.
      */
     private boolean gather(List<Integer> slots, LocalServer from, LocalServer to) {
-        return SlotOwners.elsewhere(context.deployment(), slots, from, to).entrySet().stream()
-                .allMatch(owned -> context.deployment()
-                        .moveSlots(owned.getKey(), to, owned.getValue())
-                        .run());
+        int[] ports = SlotOwners.ports(to);
+        for (LocalServer node : context.deployment().dataNodes()) {
+            List<Integer> owned =
+                    slots.stream().filter(slot -> ports[slot] == node.port()).toList();
+            boolean elsewhere = !owned.isEmpty() && !node.equals(from) && !node.equals(to);
+            if (elsewhere && !context.deployment().moveSlots(node, to, owned).run()) {
+                return false;
+            }
+        }
+        return true;
     }
 }

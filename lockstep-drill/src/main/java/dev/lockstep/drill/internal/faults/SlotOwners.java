@@ -2,7 +2,7 @@ package dev.lockstep.drill.internal.faults;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
-import java.util.HashMap;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.function.IntFunction;
@@ -47,30 +47,13 @@ public final class SlotOwners {
         return slot -> byPort.get(ports[slot]);
     }
 
-    /** The slots that neither of the two nodes owns, grouped by owner, as {@code to} sees it. */
-    static Map<LocalServer, List<Integer>> elsewhere(
-            LocalDeployment deployment, List<Integer> slots, LocalServer from, LocalServer to) {
-        int[] ports = ports(to);
-        Map<LocalServer, List<Integer>> elsewhere = new HashMap<>();
-        for (LocalServer node : deployment.dataNodes()) {
-            List<Integer> owned =
-                    slots.stream().filter(slot -> ports[slot] == node.port()).toList();
-            if (!owned.isEmpty() && !node.equals(from) && !node.equals(to)) {
-                elsewhere.put(node, owned);
-            }
-        }
-        return elsewhere;
-    }
-
     /** The port of each slot's owner as one node sees it; 0 for a slot without an owner. */
     public static int[] ports(LocalServer node) {
         int[] ports = new int[Placement.SLOTS];
         if (node.command("CLUSTER", "SLOTS") instanceof List<?> ranges) {
             for (Object range : ranges) {
                 if (range instanceof List<?> words && words.get(2) instanceof List<?> owner) {
-                    for (int slot = number(words.get(0)); slot <= number(words.get(1)); slot++) {
-                        ports[slot] = number(owner.get(1));
-                    }
+                    Arrays.fill(ports, number(words.get(0)), number(words.get(1)) + 1, number(owner.get(1)));
                 }
             }
         }
