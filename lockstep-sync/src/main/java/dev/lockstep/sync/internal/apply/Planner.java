@@ -167,16 +167,6 @@ public final class Planner {
         }
 
         @Override
-        public void visit(Effect.Import one) {
-            add(one.command(), one.command().reply());
-        }
-
-        @Override
-        public void visit(Effect.ToDatabase one) {
-            add(one.command(), one.command().reply());
-        }
-
-        @Override
         public void visit(Effect.Split split) {
             split.commands().forEach(command -> add(command, command.reply()));
         }
@@ -190,54 +180,18 @@ public final class Planner {
         }
 
         @Override
-        public void visit(Effect.Relocation relocation) {
-            cross(relocation);
+        public void visit(Effect.Across across) {
+            Effect.Across fitted = across instanceof Effect.Functions functions ? restored(functions) : across;
+            endLocal();
+            steps.add(new Plan.Step.Crossing(fitted, database));
         }
-
-        @Override
-        public void visit(Effect.Transfer transfer) {
-            cross(transfer);
-        }
-
-        @Override
-        public void visit(Effect.Computation computation) {
-            cross(computation);
-        }
-
-        @Override
-        public void visit(Effect.Flush flush) {
-            cross(flush);
-        }
-
-        @Override
-        public void visit(Effect.FlushSlots flush) {
-            cross(flush);
-        }
-
-        @Override
-        public void visit(Effect.Functions functions) {
-            cross(restored(functions));
-        }
-
-        @Override
-        public void visit(Effect.Message message) {}
 
         @Override
         public void visit(Effect.Nothing nothing) {}
 
         @Override
-        public void visit(Effect.Select select) {
-            throw misplaced(select);
-        }
-
-        @Override
-        public void visit(Effect.Begin begin) {
-            throw misplaced(begin);
-        }
-
-        @Override
-        public void visit(Effect.End end) {
-            throw misplaced(end);
+        public void visit(Effect.Framing framing) {
+            throw new IllegalStateException("Sync cannot apply " + framing);
         }
 
         @Override
@@ -255,11 +209,6 @@ public final class Planner {
         @Override
         public void visit(Effect.Refused refused) {
             throw stop(refused.reason(), refused.resumable() ? ". The copy then continues from here" : "");
-        }
-
-        private void cross(Effect.Across effect) {
-            endLocal();
-            steps.add(new Plan.Step.Crossing(effect, database));
         }
 
         private void endLocal() {
@@ -295,11 +244,6 @@ public final class Planner {
             local.computeIfAbsent(command.slot(), slot -> new ArrayList<>())
                     .add(new TargetCommand(database, written.words(), expected));
         }
-    }
-
-    /** {@code CommandStream} consumes SELECT, MULTI and EXEC, so no unit has them. */
-    private static IllegalStateException misplaced(Effect effect) {
-        return new IllegalStateException("Sync cannot apply " + effect);
     }
 
     /** The same RESTORE with a payload that the target accepts. */

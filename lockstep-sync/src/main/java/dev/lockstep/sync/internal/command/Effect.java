@@ -20,24 +20,17 @@ public sealed interface Effect {
     void accept(Visitor visitor) throws RetryLaterException, InterruptedException;
 
     /** Takes apart every kind of effect. No method has a default, so a new kind does not compile until each visitor knows it. */
-    interface Visitor extends AcrossVisitor {
+    interface Visitor {
+
+        void visit(Across effect);
+
         void visit(OneSlot effect);
 
         void visit(Split effect);
 
-        void visit(Import effect);
-
         void visit(SwapDatabases effect);
 
-        void visit(ToDatabase effect);
-
-        void visit(Message effect);
-
-        void visit(Select effect);
-
-        void visit(Begin effect);
-
-        void visit(End effect);
+        void visit(Framing effect);
 
         void visit(SlotEvent effect);
 
@@ -67,14 +60,15 @@ public sealed interface Effect {
     sealed interface Across extends Effect {
 
         /** Null if the command names no keys, and so may concern every slot. */
-        @Nullable
-        Keyed keyed();
+        default @Nullable Keyed keyed() {
+            return null;
+        }
 
         void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException;
 
         @Override
-        default void accept(Visitor visitor) throws RetryLaterException, InterruptedException {
-            acceptAcross(visitor);
+        default void accept(Visitor visitor) {
+            visitor.visit(this);
         }
     }
 
@@ -91,17 +85,6 @@ public sealed interface Effect {
 
     /** Commands on one slot each, in order. Commands on different slots are independent. */
     record Split(List<SlotCommand> commands) implements Effect {
-        @Override
-        public void accept(Visitor visitor) {
-            visitor.visit(this);
-        }
-    }
-
-    /**
-     * A key that another source shard migrates to this one. The other shard's stream has the key's removal, at an offset that it
-     * has already reached.
-     */
-    record Import(SlotCommand command) implements Effect {
         @Override
         public void accept(Visitor visitor) {
             visitor.visit(this);
@@ -149,20 +132,20 @@ public sealed interface Effect {
         /** The command that reads the list's element, or checks that the set has the member. */
         public CommandWords peek() {
             return isSet()
-                    ? command("SISMEMBER", words.bytes(1), words.bytes(3))
-                    : command("LINDEX", words.bytes(1), ascii(takesLeft() ? "0" : "-1"));
+                    ? CommandWords.of(ascii("SISMEMBER"), words.bytes(1), words.bytes(3))
+                    : CommandWords.of(ascii("LINDEX"), words.bytes(1), ascii(takesLeft() ? "0" : "-1"));
         }
 
         /** The command that adds the element. It comes first, so the element is never missing. A set may have it already. */
         public CommandWords put(byte[] element) {
-            return command(isSet() ? "SADD" : putsLeft() ? "LPUSH" : "RPUSH", words.bytes(2), element);
+            return CommandWords.of(ascii(isSet() ? "SADD" : putsLeft() ? "LPUSH" : "RPUSH"), words.bytes(2), element);
         }
 
         /** The command that removes the element from its origin. */
         public CommandWords take() {
             return isSet()
-                    ? command("SREM", words.bytes(1), words.bytes(3))
-                    : command(takesLeft() ? "LPOP" : "RPOP", words.bytes(1));
+                    ? CommandWords.of(ascii("SREM"), words.bytes(1), words.bytes(3))
+                    : CommandWords.of(ascii(takesLeft() ? "LPOP" : "RPOP"), words.bytes(1));
         }
 
         private boolean isSet() {
@@ -175,13 +158,6 @@ public sealed interface Effect {
 
         private boolean putsLeft() {
             return !words.is(0, "LMOVE") || words.is(4, "LEFT");
-        }
-
-        private static CommandWords command(String name, byte[]... arguments) {
-            byte[][] all = new byte[arguments.length + 1][];
-            all[0] = ascii(name);
-            System.arraycopy(arguments, 0, all, 1, arguments.length);
-            return CommandWords.of(all);
         }
     }
 
@@ -223,11 +199,6 @@ public sealed interface Effect {
         public void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException {
             visitor.visit(this);
         }
-
-        @Override
-        public @Nullable Keyed keyed() {
-            return null;
-        }
     }
 
     /** Removes all keys of some slots. */
@@ -236,23 +207,10 @@ public sealed interface Effect {
         public void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException {
             visitor.visit(this);
         }
-
-        @Override
-        public @Nullable Keyed keyed() {
-            return null;
-        }
     }
 
     /** Swaps two databases. */
     record SwapDatabases(CommandWords words, int one, int other) implements Effect {
-        @Override
-        public void accept(Visitor visitor) {
-            visitor.visit(this);
-        }
-    }
-
-    /** A key goes, or is copied, from the current database to another one. */
-    record ToDatabase(SlotCommand command, int database) implements Effect {
         @Override
         public void accept(Visitor visitor) {
             visitor.visit(this);
@@ -269,38 +227,10 @@ public sealed interface Effect {
         public void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException {
             visitor.visit(this);
         }
-
-        @Override
-        public @Nullable Keyed keyed() {
-            return null;
-        }
     }
 
-    /** A message to subscribers. It is not data. */
-    record Message(CommandWords words) implements Effect {
-        @Override
-        public void accept(Visitor visitor) {
-            visitor.visit(this);
-        }
-    }
-
-    /** What follows is for another database. */
-    record Select(int database) implements Effect {
-        @Override
-        public void accept(Visitor visitor) {
-            visitor.visit(this);
-        }
-    }
-
-    /** What follows, up to {@link End}, is one unit. */
-    record Begin() implements Effect {
-        @Override
-        public void accept(Visitor visitor) {
-            visitor.visit(this);
-        }
-    }
-
-    record End() implements Effect {
+    /** A SELECT, MULTI or EXEC. {@link CommandStream} consumes these, so no unit has them. */
+    record Framing(CommandWords words) implements Effect {
         @Override
         public void accept(Visitor visitor) {
             visitor.visit(this);
@@ -315,7 +245,7 @@ public sealed interface Effect {
         }
     }
 
-    /** A command that changes no data. */
+    /** A command that changes no data, such as a message to subscribers. */
     record Nothing() implements Effect {
         @Override
         public void accept(Visitor visitor) {

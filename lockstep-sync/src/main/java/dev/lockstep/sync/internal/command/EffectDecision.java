@@ -52,10 +52,8 @@ public final class EffectDecision {
         }
         return switch (command) {
             case PING, REPLCONF, OPINFO, SCRIPT_LOAD, SCRIPT_FLUSH, CLUSTER_SETSLOT -> new Effect.Nothing();
-            case MULTI -> new Effect.Begin();
-            case EXEC -> new Effect.End();
-            case SELECT -> new Effect.Select(Math.toIntExact(words.number(1)));
-            case PUBLISH, SPUBLISH -> new Effect.Message(words);
+            case SELECT, MULTI, EXEC -> new Effect.Framing(words);
+            case PUBLISH, SPUBLISH -> new Effect.Nothing();
             case FLUSHALL -> new Effect.Flush(words, true);
             case FLUSHDB -> new Effect.Flush(words, false);
             case SFLUSH -> new Effect.FlushSlots(slotRanges(words));
@@ -113,16 +111,12 @@ public final class EffectDecision {
         if (!together) {
             return acrossSlots(command, plain, keys, target);
         }
-        SlotCommand one = new SlotCommand(command, plain, slot);
         int other = otherDatabase(command, plain);
         if (other >= target.databases()) {
             return new Effect.Refused(command.words() + " to database " + other + ", and the target has "
                     + target.databases() + ". Start a new full copy to a target that has it");
         }
-        if (other >= 0) {
-            return new Effect.ToDatabase(one, other);
-        }
-        return sent == ReplicatedCommand.RESTORE_ASKING ? new Effect.Import(one) : new Effect.OneSlot(one);
+        return new Effect.OneSlot(new SlotCommand(command, plain, slot));
     }
 
     private static Effect inOlderWords(ReplicatedCommand command, CommandWords plain, TargetShape target) {

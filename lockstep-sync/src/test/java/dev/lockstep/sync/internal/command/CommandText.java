@@ -30,8 +30,6 @@ public final class CommandText {
                     .map(part -> text(part.words()))
                     .sorted()
                     .collect(Collectors.joining(" | "));
-        } else if (effect instanceof Effect.Import imported) {
-            return "import: " + text(imported.command().words());
         } else if (effect instanceof Effect.Relocation relocation) {
             return (relocation.keepsSource() ? "copy " : "move ")
                     + at(relocation.from().words(), relocation.from().place())
@@ -45,8 +43,6 @@ public final class CommandText {
                             computation.keysInOtherSlots().stream()
                                     .mapToInt(place -> place)
                                     .toArray());
-        } else if (effect instanceof Effect.ToDatabase move) {
-            return "to database " + move.database() + ": " + text(move.command().words());
         } else if (effect instanceof Effect.Functions functions) {
             return "functions: " + text(functions.words()) + (functions.mayFail() ? " (may fail)" : "");
         } else if (effect instanceof Effect.Flush flush) {
@@ -58,8 +54,6 @@ public final class CommandText {
                             .collect(Collectors.joining(" "));
         } else if (effect instanceof Effect.SwapDatabases swap) {
             return "swap " + swap.one() + " " + swap.other();
-        } else if (effect instanceof Effect.Select select) {
-            return "select " + select.database();
         } else if (effect instanceof Effect.Unknown unknown) {
             return "read, or else: " + unknown.reason();
         } else if (effect instanceof Effect.Refused refused) {

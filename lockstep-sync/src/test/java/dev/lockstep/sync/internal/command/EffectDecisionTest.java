@@ -70,7 +70,7 @@ class EffectDecisionTest {
             RESTORE k 7 p ABSTTL                        > RESTORE k 7 p ABSTTL REPLACE
             RESTORE k 7 p REPLACE ABSTTL                > RESTORE k 7 p REPLACE ABSTTL
             RESTORE k 7 p IDLETIME 5                    > RESTORE k 1000007 p IDLETIME 5 REPLACE ABSTTL
-            RESTORE-ASKING k 7 p ABSTTL                 > import: RESTORE k 7 p ABSTTL REPLACE
+            RESTORE-ASKING k 7 p ABSTTL                 > RESTORE k 7 p ABSTTL REPLACE
             HPEXPIREAT k 7 FIELDS 2 f g                 > HPEXPIREAT k 7 FIELDS 2 f g
             HPEXPIREAT k 7 GT FIELDS 1 f                > HPEXPIREAT k 7 GT FIELDS 1 f
             HEXPIRE k 7 FIELDS 1 f                      > HPEXPIREAT k 1007000 FIELDS 1 f
@@ -136,11 +136,11 @@ class EffectDecisionTest {
             REPLCONF GETACK *                           > Nothing
             OPINFO 1                                    > Nothing
             SCRIPT LOAD x                               > Nothing
-            MULTI                                       > Begin
-            EXEC                                        > End
-            SELECT 3                                    > select 3
-            PUBLISH c m                                 > Message
-            SPUBLISH c m                                > Message
+            MULTI                                       > Framing
+            EXEC                                        > Framing
+            SELECT 3                                    > Framing
+            PUBLISH c m                                 > Nothing
+            SPUBLISH c m                                > Nothing
             FLUSHALL ASYNC                              > flush all
             FLUSHDB                                     > flush database
             SFLUSH 0 5 7 7 SYNC                         > flush 0-5 7-7
@@ -163,8 +163,8 @@ class EffectDecisionTest {
     @Test
     void databases_are_crossed_only_where_the_target_has_them() {
         assertThat(text(decide("SWAPDB 0 15", WHOLE))).isEqualTo("swap 0 15");
-        assertThat(text(decide("MOVE k 15", WHOLE))).isEqualTo("to database 15: MOVE k 15");
-        assertThat(text(decide("COPY a b REPLACE DB 1", WHOLE))).isEqualTo("to database 1: COPY a b DB 1 REPLACE");
+        assertThat(text(decide("MOVE k 15", WHOLE))).isEqualTo("MOVE k 15");
+        assertThat(text(decide("COPY a b REPLACE DB 1", WHOLE))).isEqualTo("COPY a b DB 1 REPLACE");
         assertThat(text(EffectDecision.of(words("COPY a b DB 1"), 1, WHOLE, 0))).isEqualTo("COPY a b REPLACE");
         assertThat(text(decide("SWAPDB 0 16", WHOLE))).startsWith("refused: SWAPDB exchanges the databases 0 and 16");
         assertThat(text(decide("MOVE k 16", WHOLE))).startsWith("refused: MOVE to database 16, and the target has 16");
@@ -173,7 +173,7 @@ class EffectDecisionTest {
         assertThat(text(decide("COPY k k DB 1", SHARDED))).startsWith("refused: COPY to database 1");
         assertThat(text(decide("COPY a b DB 1", SHARDED))).startsWith("refused: COPY to another database");
         TargetShape both = new TargetShape(true, 16);
-        assertThat(text(decide("MOVE k 1", both))).isEqualTo("to database 1: MOVE k 1");
+        assertThat(text(decide("MOVE k 1", both))).isEqualTo("MOVE k 1");
     }
 
     @ParameterizedTest

@@ -45,8 +45,6 @@ final class Replay implements AutoCloseable {
         kinds.merge(effect.getClass().getSimpleName(), 1, Integer::sum);
         if (effect instanceof Effect.OneSlot one) {
             carryOut(one.command());
-        } else if (effect instanceof Effect.Import imported) {
-            carryOut(imported.command());
         } else if (effect instanceof Effect.Split split) {
             split.commands().forEach(this::carryOut);
         } else if (effect instanceof Effect.Relocation relocation) {
@@ -62,19 +60,14 @@ final class Replay implements AutoCloseable {
             everywhere(flush.words());
         } else if (effect instanceof Effect.SwapDatabases swap) {
             everywhere(swap.words());
-        } else if (effect instanceof Effect.ToDatabase move) {
-            carryOut(move.command());
         } else if (effect instanceof Effect.Functions functions) {
             everywhere(functions.words());
-        } else if (effect instanceof Effect.Select select) {
-            database = select.database();
+        } else if (sent.is(0, "SELECT")) {
+            database = Math.toIntExact(sent.number(1));
             everywhere(CommandWords.of("SELECT", Integer.toString(database)));
         } else if (effect instanceof Effect.Refused refused) {
             throw new AssertionError(CommandText.text(sent) + " is refused: " + refused.reason());
-        } else if (!(effect instanceof Effect.Nothing
-                || effect instanceof Effect.Message
-                || effect instanceof Effect.Begin
-                || effect instanceof Effect.End)) {
+        } else if (!(effect instanceof Effect.Nothing || effect instanceof Effect.Framing)) {
             throw new AssertionError(CommandText.text(sent) + " is not expected to be " + effect);
         }
     }

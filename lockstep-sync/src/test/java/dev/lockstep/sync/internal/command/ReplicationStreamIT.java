@@ -73,7 +73,8 @@ class ReplicationStreamIT {
             clients.run(ClientCommands.SEVERAL_DATABASES);
             replay(tap, source, replay);
             assertEqual(source, target, 16);
-            assertThat(replay.kinds).containsKeys("OneSlot", "ToDatabase", "SwapDatabases", "Select", "Flush");
+            assertThat(replay.kinds).containsKeys("OneSlot", "SwapDatabases", "Flush");
+            assertThat(replay.commands).contains(ReplicatedCommand.SELECT, ReplicatedCommand.MOVE);
 
             clients.run(ClientCommands.THE_END);
             replay(tap, source, replay);
@@ -102,8 +103,8 @@ class ReplicationStreamIT {
 
                 assertEqual(source, target, 1);
                 assertThat(replay.kinds)
-                        .containsKeys(
-                                "OneSlot", "Split", "Relocation", "Transfer", "Computation", "Functions", "Message");
+                        .containsKeys("OneSlot", "Split", "Relocation", "Transfer", "Computation", "Functions");
+                assertThat(replay.commands).containsAnyOf(ReplicatedCommand.PUBLISH, ReplicatedCommand.SPUBLISH);
                 clients.run(ClientCommands.THE_END);
                 replay(tap, source, replay);
                 assertEqual(source, target, 1);
