@@ -6,12 +6,12 @@ import java.util.OptionalLong;
 import java.util.function.LongUnaryOperator;
 
 /** The expiry time that a command in its {@link PlainForm} sets, in milliseconds since 1970. */
-final class CommandExpiry {
+public final class CommandExpiry {
 
     private CommandExpiry() {}
 
     /** Empty if the command sets no time. Ignores the times of hash fields in the payload of a RESTORE. */
-    static OptionalLong of(ReplicatedCommand command, CommandWords plain) {
+    public static OptionalLong of(ReplicatedCommand command, CommandWords plain) {
         int place = place(command, plain);
         return place < 0 ? OptionalLong.empty() : OptionalLong.of(plain.number(place));
     }
@@ -27,7 +27,7 @@ final class CommandExpiry {
     }
 
     /** The same command with another time; the same object if it sets none. */
-    static CommandWords changed(ReplicatedCommand command, CommandWords plain, LongUnaryOperator times) {
+    public static CommandWords changed(ReplicatedCommand command, CommandWords plain, LongUnaryOperator times) {
         int place = place(command, plain);
         return place < 0 ? plain : plain.with(place, ascii(Long.toString(times.applyAsLong(plain.number(place)))));
     }

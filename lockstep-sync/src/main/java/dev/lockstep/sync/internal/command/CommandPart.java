@@ -1,8 +1,5 @@
 package dev.lockstep.sync.internal.command;
 
-import static dev.lockstep.sync.internal.command.Resp.ascii;
-
-import java.util.ArrayList;
 import java.util.List;
 
 /** The part of a command that concerns some of its keys, where the keys are independent, as in DEL and MSET. */
@@ -16,21 +13,16 @@ final class CommandPart {
      */
     static CommandWords of(ReplicatedCommand command, CommandWords words, int[] keys, List<Integer> chosen) {
         int wordsPerKey = keys.length == 1 ? words.count() - keys[0] : keys[1] - keys[0];
-        List<byte[]> part = new ArrayList<>();
-        part.add(words.bytes(0));
+        CommandBuilder line = new CommandBuilder(words.text(0));
         if (command == ReplicatedCommand.MSETEX) {
-            part.add(ascii(Integer.toString(chosen.size())));
+            line.add(chosen.size());
         }
         for (int key : chosen) {
-            for (int i = 0; i < wordsPerKey; i++) {
-                part.add(words.bytes(key + i));
-            }
+            line.part(words, key, key + wordsPerKey);
         }
         if (command == ReplicatedCommand.MSETEX) {
-            for (int i = keys[keys.length - 1] + wordsPerKey; i < words.count(); i++) {
-                part.add(words.bytes(i));
-            }
+            line.rest(words, keys[keys.length - 1] + wordsPerKey);
         }
-        return CommandWords.of(part.toArray(byte[][]::new));
+        return line.words();
     }
 }

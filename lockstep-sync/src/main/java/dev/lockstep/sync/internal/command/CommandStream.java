@@ -264,16 +264,7 @@ public final class CommandStream {
     }
 
     private boolean is(int word, String name) {
-        if (bounds[2 * word + 1] != name.length()) {
-            return false;
-        }
-        for (int i = 0; i < name.length(); i++) {
-            int letter = buffer[bounds[2 * word] + i];
-            if ((letter >= 'a' && letter <= 'z' ? letter - 32 : letter) != name.charAt(i)) {
-                return false;
-            }
-        }
-        return true;
+        return CommandWords.is(buffer, bounds[2 * word], bounds[2 * word + 1], name);
     }
 
     private Unit take() {

@@ -104,8 +104,10 @@ public final class CommandWords {
 
     /** Whether a word is this option, in whatever case. */
     public boolean is(int word, String upperCase) {
-        int from = bounds[2 * word];
-        int length = bounds[2 * word + 1];
+        return is(data, bounds[2 * word], bounds[2 * word + 1], upperCase);
+    }
+
+    static boolean is(byte[] data, int from, int length, String upperCase) {
         if (length != upperCase.length()) {
             return false;
         }
@@ -142,14 +144,6 @@ public final class CommandWords {
         byte[][] words = new byte[first.length + count()][];
         Arrays.setAll(
                 words, i -> i < first.length ? first[i].getBytes(StandardCharsets.UTF_8) : bytes(i - first.length));
-        return of(words);
-    }
-
-    CommandWords without(int word) {
-        byte[][] words = new byte[count() - 1][];
-        for (int i = 0; i < words.length; i++) {
-            words[i] = bytes(i < word ? i : i + 1);
-        }
         return of(words);
     }
 

@@ -59,7 +59,7 @@ public final class PlainForm {
             case HGETEX -> hgetex(words, now);
             case HSETEX -> ElementWords.setting(words, "FIELDS", 2, now);
             case XADD -> xadd(words);
-            case XTRIM -> xtrim(words);
+            case XTRIM -> withoutLimit(words);
             case FUNCTION_LOAD -> words.is(2, "REPLACE") ? words : functions(words, "LOAD", true);
             case FUNCTION_RESTORE -> functions(words, "RESTORE", false);
             default -> words;
@@ -80,13 +80,7 @@ public final class PlainForm {
                 }
                 yield found;
             }
-            case RESTORE, RESTORE_ASKING -> {
-                boolean absolute = false;
-                for (int i = 4; i < words.count(); i++) {
-                    absolute |= words.is(i, "ABSTTL");
-                }
-                yield !absolute && words.number(2) != 0;
-            }
+            case RESTORE, RESTORE_ASKING -> !restoreHas(words, "ABSTTL") && words.number(2) != 0;
             default -> false;
         };
     }
@@ -148,10 +142,7 @@ public final class PlainForm {
         if (!isTime(words, 2)) {
             throw unknownOption(2);
         }
-        return new CommandBuilder("PEXPIREAT")
-                .add(words, 1)
-                .add(time(words, 2, now))
-                .words();
+        return expireAt(words, time(words, 2, now));
     }
 
     private static CommandWords msetex(CommandWords words, long now) {
@@ -194,12 +185,8 @@ public final class PlainForm {
     }
 
     private static CommandWords restore(CommandWords words, long now) {
-        boolean absolute = false;
-        boolean replaces = false;
-        for (int i = 4; i < words.count(); i++) {
-            absolute |= words.is(i, "ABSTTL");
-            replaces |= words.is(i, "REPLACE");
-        }
+        boolean absolute = restoreHas(words, "ABSTTL");
+        boolean replaces = restoreHas(words, "REPLACE");
         long ttl = words.number(2);
         if (words.is(0, "RESTORE") && replaces && (absolute || ttl == 0)) {
             return words;
@@ -213,6 +200,15 @@ public final class PlainForm {
             line.add("ABSTTL");
         }
         return line.words();
+    }
+
+    private static boolean restoreHas(CommandWords words, String option) {
+        for (int i = 4; i < words.count(); i++) {
+            if (words.is(i, option)) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** The index of the word FIELDS. */
@@ -250,23 +246,18 @@ public final class PlainForm {
                 .words();
     }
 
-    /**
-     * The source turns an approximate trim into an exact one, but leaves LIMIT in the command. A server accepts that only from its
-     * primary, since an exact trim takes no limit.
-     */
-    private static CommandWords xtrim(CommandWords words) {
-        for (int i = 2; i < words.count(); i++) {
-            if (words.is(i, "LIMIT")) {
-                return words.without(i + 1).without(i);
-            }
-        }
-        return words;
-    }
-
     private static CommandWords xadd(CommandWords words) {
         if (words.text(StreamWords.id(words)).endsWith("*")) {
             throw new IllegalArgumentException("the source has not put in the id of the entry");
         }
+        return withoutLimit(words);
+    }
+
+    /**
+     * The source turns an approximate trim into an exact one, but leaves LIMIT in the command. A server accepts that only from its
+     * primary, since an exact trim takes no limit.
+     */
+    private static CommandWords withoutLimit(CommandWords words) {
         return StreamWords.without(words, "LIMIT");
     }
 

@@ -27,16 +27,16 @@ public final class SelectionDecision {
             @Nullable String refusal,
             boolean readAgain) {
 
-        private Left(@Nullable CommandWords words, boolean mayExistAlready, @Nullable String refusal) {
-            this(words, mayExistAlready, refusal, false);
+        private static Left of(CommandWords words) {
+            return new Left(words, false, null, false);
         }
 
-        private static Left of(CommandWords words) {
-            return new Left(words, false, null);
+        private static Left refused(String why) {
+            return new Left(null, false, why, false);
         }
     }
 
-    private static final Left NOTHING = new Left(null, false, null);
+    private static final Left NOTHING = new Left(null, false, null, false);
 
     private SelectionDecision() {}
 
@@ -52,12 +52,9 @@ public final class SelectionDecision {
         try {
             return of(command, words, database, selection);
         } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException e) {
-            return new Left(
-                    null,
-                    false,
-                    command.words() + " with " + words.count()
-                            + " words is not as it is known, so sync cannot tell which of its keys are copied. Is"
-                            + " the source newer than this program?");
+            return Left.refused(command.words() + " with " + words.count()
+                    + " words is not as it is known, so sync cannot tell which of its keys are copied. Is"
+                    + " the source newer than this program?");
         }
     }
 
@@ -81,7 +78,8 @@ public final class SelectionDecision {
                 yield between(command, words, taken.test(keys[0]), taken.test(keys[1]), gone, null);
             }
             case DUPLICATED -> {
-                boolean arrives = selection.takes(otherDatabase(words, database), words, keys[1]);
+                int other = EffectDecision.otherDatabase(command, words);
+                boolean arrives = selection.takes(other < 0 ? database : other, words, keys[1]);
                 yield between(command, words, taken.test(keys[0]), arrives, NOTHING, null);
             }
             case TRANSFERRED -> transfer(command, words, taken.test(keys[0]), taken.test(keys[1]));
@@ -116,7 +114,7 @@ public final class SelectionDecision {
                 from,
                 to,
                 Left.of(transfer.take()),
-                element == null ? null : new Left(transfer.put(element), true, null));
+                element == null ? null : new Left(transfer.put(element), true, null, false));
     }
 
     private static Left move(CommandWords words, int database, Selection selection) {
@@ -127,15 +125,6 @@ public final class SelectionDecision {
 
     private static CommandWords removal(CommandWords words, int key) {
         return CommandWords.of(ascii("DEL"), words.bytes(key));
-    }
-
-    private static int otherDatabase(CommandWords copy, int database) {
-        for (int i = 3; i < copy.count(); i++) {
-            if (copy.is(i, "DB")) {
-                return Math.toIntExact(copy.number(i + 1));
-            }
-        }
-        return database;
     }
 
     private static Left together(ReplicatedCommand command, CommandWords words, int[] keys, IntPredicate taken) {
@@ -178,12 +167,9 @@ public final class SelectionDecision {
     private static Left unknown(ReplicatedCommand command, CommandWords words) {
         int[] written = command.written(words);
         byte[] key = words.bytes(written[written.length - 1]);
-        return new Left(
-                null,
-                false,
-                command.words() + " makes the key '" + KeyText.brief(key, 0, key.length)
-                        + "', which is copied, from keys that are not copied. Copy what belongs together,"
-                        + " or nothing of it");
+        return Left.refused(command.words() + " makes the key '" + KeyText.brief(key, 0, key.length)
+                + "', which is copied, from keys that are not copied. Copy what belongs together,"
+                + " or nothing of it");
     }
 
     private static Left swap(CommandWords words, Selection selection) {
@@ -196,10 +182,7 @@ public final class SelectionDecision {
         if (one == other || (whole && selection.hasDatabase(one) && selection.hasDatabase(other))) {
             return Left.of(words);
         }
-        return new Left(
-                null,
-                false,
-                "SWAPDB exchanges the databases " + one + " and " + other + ", of which not all keys"
-                        + " are copied. Copy both of them whole, or none");
+        return Left.refused("SWAPDB exchanges the databases " + one + " and " + other + ", of which not all keys"
+                + " are copied. Copy both of them whole, or none");
     }
 }

@@ -1,8 +1,5 @@
 package dev.lockstep.sync.internal.command;
 
-import java.util.OptionalLong;
-import java.util.function.LongUnaryOperator;
-
 /**
  * A command whose keys all are in one slot of the target, in its {@link PlainForm}.
  *
@@ -16,25 +13,10 @@ public record SlotCommand(ReplicatedCommand command, CommandWords words, int slo
         return hasCondition ? ExpectedReply.SOME_POSITIVE : command.reply();
     }
 
-    /** The places of the keys that it changes, in order. */
-    int[] written() {
-        return command.written(words);
-    }
-
-    /** The expiry time that it sets, in milliseconds since 1970; empty if it sets none. */
-    public OptionalLong expiry() {
-        return CommandExpiry.of(command, words);
-    }
-
     /** The same command with an expiry time that is so much later. */
     public SlotCommand withGrace(long millis) {
         CommandWords later = CommandExpiry.later(command, words, millis);
         return later == words ? this : new SlotCommand(command, later, slot);
-    }
-
-    /** The same command with another expiry time. Its words are the same object if it sets none. */
-    public SlotCommand withExpiry(LongUnaryOperator times) {
-        return new SlotCommand(command, CommandExpiry.changed(command, words, times), slot);
     }
 
     /** The name and the slot, never a value. */

@@ -3,11 +3,11 @@ package dev.lockstep.sync.internal.load;
 import dev.lockstep.sync.internal.apply.Plan;
 import dev.lockstep.sync.internal.apply.Planner;
 import dev.lockstep.sync.internal.command.AllowedLosses;
+import dev.lockstep.sync.internal.command.CommandExpiry;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.CrossSlotRule;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.command.SlotCommand;
 import dev.lockstep.sync.internal.command.TargetFit;
 import dev.lockstep.sync.internal.command.TargetShape;
 import dev.lockstep.sync.internal.command.Unit;
@@ -107,9 +107,7 @@ public final class FilePlanner {
             return words;
         }
         boolean ofFields = command == ReplicatedCommand.HPEXPIREAT || command == ReplicatedCommand.HSETEX;
-        CommandWords timed = new SlotCommand(command, words, 0)
-                .withExpiry(ofFields ? fields::of : keys::of)
-                .words();
+        CommandWords timed = CommandExpiry.changed(command, words, ofFields ? fields::of : keys::of);
         timedFields |= ofFields && timed != words;
         if (command != ReplicatedCommand.RESTORE) {
             return timed;

@@ -2,11 +2,11 @@ package dev.lockstep.sync.internal.load;
 
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.internal.apply.Rehearsal;
+import dev.lockstep.sync.internal.command.CommandExpiry;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Effect;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.command.SlotCommand;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
@@ -70,7 +70,7 @@ final class TargetCheck implements Rehearsal {
         rights.need(primary, words);
         sizes.words(primary, words, payload);
         ReplicatedCommand command = ReplicatedCommand.of(words);
-        OptionalLong time = command == null ? OptionalLong.empty() : new SlotCommand(command, words, slot).expiry();
+        OptionalLong time = command == null ? OptionalLong.empty() : CommandExpiry.of(command, words);
         if (command != ReplicatedCommand.HPEXPIREAT && command != ReplicatedCommand.HSETEX) {
             hasTimes |= time.isPresent();
         } else if (!ProvisionalTimes.takesField(context.targetFormat(), time.orElse(0))) {

@@ -282,7 +282,8 @@ class EffectDecisionTest {
             Effect effect = decide(line, random.nextBoolean() ? WHOLE : SHARDED);
             assertThat(text(effect)).as(line).isNotEmpty();
             if (effect instanceof Effect.OneSlot one) {
-                assertThat(one.command().withGrace(5).written().length).as(line).isPositive();
+                SlotCommand later = one.command().withGrace(5);
+                assertThat(later.command().written(later.words())).as(line).isNotEmpty();
             }
         }
     }

@@ -28,8 +28,9 @@ class SlotCommandTest {
             MSETEX 1 k PXAT PXAT 7000                   > MSETEX 1 k PXAT PXAT 7500
             """)
     void a_grace_makes_what_expires_expire_later(String sent, String later) {
-        assertThat(command(sent).expiry()).hasValue(7000);
-        assertThat(text(command(sent).withGrace(500).words())).isEqualTo(later);
+        SlotCommand command = command(sent);
+        assertThat(CommandExpiry.of(command.command(), command.words())).hasValue(7000);
+        assertThat(text(command.withGrace(500).words())).isEqualTo(later);
     }
 
     @ParameterizedTest
@@ -47,7 +48,7 @@ class SlotCommandTest {
             })
     void a_grace_leaves_alone_what_does_not_expire(String sent) {
         SlotCommand command = command(sent);
-        assertThat(command.expiry()).isEmpty();
+        assertThat(CommandExpiry.of(command.command(), command.words())).isEmpty();
         assertThat(command.withGrace(500)).isSameAs(command);
     }
 
@@ -141,6 +142,7 @@ class SlotCommandTest {
             """)
     void which_keys_it_changes(String sent, String keys) {
         SlotCommand command = command(sent);
-        assertThat(at(command.words(), command.written())).isEqualTo(keys);
+        assertThat(at(command.words(), command.command().written(command.words())))
+                .isEqualTo(keys);
     }
 }
