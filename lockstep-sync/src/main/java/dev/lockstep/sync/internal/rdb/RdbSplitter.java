@@ -58,8 +58,6 @@ public final class RdbSplitter {
     private @Nullable Item item;
     private int db;
     private long expireAt;
-    private long idleSeconds;
-    private int frequency;
     private boolean keySeen;
 
     public RdbSplitter(SnapshotBytes snapshot) {
@@ -122,8 +120,6 @@ public final class RdbSplitter {
 
     private Item advance() throws IOException, InterruptedException {
         expireAt = -1;
-        idleSeconds = -1;
-        frequency = -1;
         KeyMarks marks = KeyMarks.NONE;
         while (true) {
             long at = window.position();
@@ -135,10 +131,10 @@ public final class RdbSplitter {
                     return Item.FUNCTION;
                 }
                 case 247 -> facts.leftOut(ModuleData.skip(window));
-                case 248 -> idleSeconds = window.count();
-                case 249 -> frequency = window.octet();
+                case 248 -> window.count(); // the key's LRU idle time
+                case 249 -> window.octet(); // the key's LFU counter
                 case 250 -> auxField();
-                case 251 -> facts.announce(window.count(), window.count());
+                case 251 -> skipKeyCounts();
                 case 252 -> expireAt = window.int64();
                 case 253 -> expireAt = window.int32() * 1000L;
                 case 254 -> selectDb();
@@ -204,17 +200,20 @@ public final class RdbSplitter {
             throw new RdbDamageException("before byte " + window.position() + " the database " + number + " is chosen");
         }
         db = (int) number;
-        facts.beginSlot(-1, 0);
     }
 
     private void slotInfo() throws IOException, InterruptedException {
         long slot = window.count();
-        long keys = window.count();
-        window.count();
+        skipKeyCounts();
         if (slot >= KeySlot.COUNT) {
             throw new RdbDamageException("before byte " + window.position() + " the slot " + slot + " begins");
         }
-        facts.beginSlot((int) slot, keys);
+    }
+
+    /** How many keys a database or a slot has, and how many of them expire. */
+    private void skipKeyCounts() throws IOException, InterruptedException {
+        window.count();
+        window.count();
     }
 
     private void auxField() throws IOException, InterruptedException {
@@ -275,16 +274,6 @@ public final class RdbSplitter {
     /** When the key expires, in milliseconds since 1970; -1 if it does not. */
     public long expireAt() {
         return expireAt;
-    }
-
-    /** The key's LRU idle time; -1 if the source does not evict by LRU. */
-    long idleSeconds() {
-        return idleSeconds;
-    }
-
-    /** The key's LFU counter, 0 to 255; -1 if the source does not evict by LFU. */
-    int frequency() {
-        return frequency;
     }
 
     public CutValue value() {

@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.rdb;
 
-import dev.lockstep.topology.internal.KeySlot;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -43,11 +42,6 @@ public final class RdbString {
 
     byte[] copy() {
         return Arrays.copyOfRange(data, from, from + length);
-    }
-
-    /** The slot of a cluster, if this is a key. */
-    int slot() {
-        return KeySlot.of(data, from, length);
     }
 
     public String text() {

@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** A snapshot's metadata, as far as it has been read: its format, its number of keys, and the server's auxiliary fields. */
+/** A snapshot's metadata, as far as it has been read: its format, the data of modules, and the server's auxiliary fields. */
 public final class SnapshotFacts {
 
     /** Servers write about ten auxiliary fields; a damaged snapshot must not fill the memory. */
@@ -16,10 +16,6 @@ public final class SnapshotFacts {
     private final Map<String, String> auxFields = new LinkedHashMap<>();
     private final Set<String> leftOut = new LinkedHashSet<>();
     private @Nullable RdbFormat format;
-    private long keys;
-    private long keysWithTtl;
-    private int slot = -1;
-    private long slotKeys;
 
     void setFormat(RdbFormat as) {
         format = as;
@@ -43,28 +39,12 @@ public final class SnapshotFacts {
         return leftOut;
     }
 
-    void announce(long more, long moreWithTtl) {
-        keys += more;
-        keysWithTtl += moreWithTtl;
-    }
-
-    void beginSlot(int number, long announced) {
-        slot = number;
-        slotKeys = announced;
-    }
-
     /** The form it is written in; known once the first item was read. */
     public RdbFormat format() {
         if (format == null) {
             throw new IllegalStateException("Nothing of the snapshot has been read yet");
         }
         return format;
-    }
-
-    /** An auxiliary field, such as {@code redis-ver}, {@code valkey-ver}, {@code repl-id}; null if there is none. */
-    @Nullable
-    String auxField(String name) {
-        return auxFields.get(name);
     }
 
     /** An auxiliary field that is a number, such as {@code repl-offset} or {@code repl-stream-db}; {@code otherwise} if there is none. */
@@ -76,24 +56,5 @@ public final class SnapshotFacts {
             throw new OperatorNeededException(
                     "The snapshot's note '" + name + "' is '" + value + "'; expected a number", e);
         }
-    }
-
-    /** How many keys were announced, in the databases that were reached. */
-    long keys() {
-        return keys;
-    }
-
-    long keysWithTtl() {
-        return keysWithTtl;
-    }
-
-    /** The slot whose keys follow, if the server groups them; -1 if it does not. */
-    int slot() {
-        return slot;
-    }
-
-    /** How many keys that slot was announced to have. */
-    long slotKeys() {
-        return slotKeys;
     }
 }

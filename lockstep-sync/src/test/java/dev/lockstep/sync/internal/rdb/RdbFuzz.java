@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.sync.internal.rdb.RdbSplitter.Item;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
-import dev.lockstep.topology.internal.KeySlot;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
@@ -112,7 +111,6 @@ final class RdbFuzz {
 
     private static void use(RdbSplitter splitter) throws Exception {
         assertThat(splitter.key().copy().length).isEqualTo(splitter.key().length());
-        assertThat(splitter.key().slot()).isBetween(0, KeySlot.COUNT - 1);
         splitter.value().plain(1 << 20);
         RestoreStamp stamp = RestoreStamp.of(splitter.value().type(), new RdbFormat(10));
         if (splitter.value().fits(stamp) && splitter.value().isInMemory()) {

@@ -131,7 +131,6 @@ class RdbSplitterIT {
         RdbSplitter splitter = new RdbSplitter(snapshot, WINDOW, true);
         Restored restored = new Restored(EnumSet.noneOf(RdbType.class), new TreeSet<>());
         int large = 0;
-        int keys = 0;
         for (Item item = splitter.next(); item != Item.END; item = splitter.next()) {
             restored.types.add(splitter.value().type());
             RestoreStamp stamp = RestoreStamp.of(splitter.value().type(), format);
@@ -139,9 +138,7 @@ class RdbSplitterIT {
                 Raw.status(target, "FUNCTION", "RESTORE", payload(splitter.value(), stamp, format));
                 continue;
             }
-            keys++;
             large += splitter.value().isInMemory() ? 0 : 1;
-            assertThat(splitter.frequency()).isBetween(0, 255);
             if (splitter.value().type().mayLoseAs(stamp.as()).contains(Loss.FIELD_EXPIRY)) {
                 restored.left.add(splitter.db() + "/" + splitter.key().text());
                 continue;
@@ -154,7 +151,6 @@ class RdbSplitterIT {
                 restoreKey(splitter, target, stamp, format);
             }
         }
-        assertThat(splitter.facts().keys()).isEqualTo(keys);
         assertThat(large).isGreaterThan(10);
         return restored;
     }
@@ -164,16 +160,7 @@ class RdbSplitterIT {
             throws Exception {
         long expireAt = Math.max(splitter.expireAt(), 0);
         byte[] key = splitter.key().copy();
-        Object[] words = {
-            "RESTORE",
-            key,
-            expireAt,
-            payload(splitter.value(), stamp, format),
-            "REPLACE",
-            "ABSTTL",
-            "FREQ",
-            splitter.frequency()
-        };
+        Object[] words = {"RESTORE", key, expireAt, payload(splitter.value(), stamp, format), "REPLACE", "ABSTTL"};
         assertThat(Raw.status(target, words)).isEqualTo("OK");
     }
 

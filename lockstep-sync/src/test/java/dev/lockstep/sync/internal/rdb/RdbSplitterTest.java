@@ -8,7 +8,6 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import dev.lockstep.sync.internal.rdb.RdbSplitter.Item;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
-import dev.lockstep.topology.internal.KeySlot;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
@@ -232,21 +231,15 @@ class RdbSplitterTest {
                 .end());
         assertThat(splitter.next()).isEqualTo(Item.KEY);
         assertThat(splitter.key().text()).isEqualTo("{a}b");
-        assertThat(splitter.key().slot()).isEqualTo(KeySlot.of("a".getBytes(UTF_8)));
         assertThat(splitter.db()).isEqualTo(3);
         assertThat(splitter.expireAt()).isEqualTo(1_700_000_000_123L);
-        assertThat(splitter.idleSeconds()).isEqualTo(500);
-        assertThat(splitter.frequency()).isEqualTo(-1);
         splitter.next();
         assertThat(splitter.key().copy()).isEqualTo("k".repeat(300).getBytes(UTF_8));
         assertThat(splitter.expireAt()).isEqualTo(1_700_000_000_000L);
-        assertThat(splitter.idleSeconds()).isEqualTo(-1);
-        assertThat(splitter.frequency()).isEqualTo(255);
         splitter.next();
         assertThat(splitter.key().text()).isEqualTo("-2000000000");
         assertThat(splitter.db()).isEqualTo(12);
         assertThat(splitter.expireAt()).isEqualTo(-1);
-        assertThat(splitter.frequency()).isEqualTo(-1);
         splitter.next();
         assertThat(splitter.key().text()).isEqualTo("-300");
         splitter.next();
@@ -286,19 +279,16 @@ class RdbSplitterTest {
         assertThatThrownBy(facts::format).isInstanceOf(IllegalStateException.class);
         splitter.next();
         assertThat(facts.format()).isEqualTo(new RdbFormat(12));
-        assertThat(facts.auxField("redis-ver")).isEqualTo("8.0.2");
-        assertThat(facts.auxField("lua")).isNull();
+        assertThat(facts.number("lua", -1)).as("too long to be kept").isEqualTo(-1);
         assertThat(facts.number("repl-stream-db", -1)).isEqualTo(2);
         assertThat(facts.number("repl-offset", -1)).isEqualTo(123456789012L);
         assertThat(facts.number("nothing", -1)).isEqualTo(-1);
-        assertThatThrownBy(() -> facts.number("redis-ver", -1)).isInstanceOf(OperatorNeededException.class);
-        assertThat(facts.keys()).isEqualTo(100);
-        assertThat(facts.slot()).isEqualTo(16383);
-        assertThat(facts.slotKeys()).isEqualTo(60);
+        assertThatThrownBy(() -> facts.number("redis-ver", -1))
+                .isInstanceOf(OperatorNeededException.class)
+                .hasMessageContaining("8.0.2");
+        assertThat(splitter.key().text()).isEqualTo("a");
         splitter.next();
-        assertThat(facts.keys()).isEqualTo(120);
-        assertThat(facts.keysWithTtl()).isEqualTo(8);
-        assertThat(facts.slot()).isEqualTo(-1);
+        assertThat(splitter.key().text()).isEqualTo("b");
         splitter.next();
         assertThat(splitter.position()).isEqualTo(snapshot.length);
     }
