@@ -1,7 +1,6 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.key.Glob;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyMap;
 import dev.lockstep.sync.internal.key.OwnKeys;
@@ -11,7 +10,6 @@ import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -125,15 +123,12 @@ public final class SyncSettings {
      * stay unchanged.
      */
     public SyncSettings include(String... patterns) {
-        return choosing(
-                selection().databases(),
-                new KeyFilter(globs(patterns), selection().keys().exclude()));
+        return choosing(selection().databases(), selection().keys().including(patterns));
     }
 
     /** Leaves out keys that match one of these patterns, also if they match one of {@link #include}. */
     public SyncSettings exclude(String... patterns) {
-        return choosing(
-                selection().databases(), new KeyFilter(selection().keys().include(), globs(patterns)));
+        return choosing(selection().databases(), selection().keys().excluding(patterns));
     }
 
     /**
@@ -188,10 +183,6 @@ public final class SyncSettings {
     private SyncSettings choosing(Set<Integer> databases, KeyFilter keys) {
         return with(next -> next.selection =
                 new Selection(databases, keys, selection().map(), selection().own()));
-    }
-
-    private static List<Glob> globs(String... patterns) {
-        return Arrays.stream(patterns).map(Glob::new).toList();
     }
 
     /**

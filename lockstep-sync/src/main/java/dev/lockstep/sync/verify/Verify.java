@@ -2,7 +2,6 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.internal.key.Glob;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyMap;
 import dev.lockstep.sync.internal.rdb.Loss;
@@ -10,7 +9,6 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.TopologyException;
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
 
@@ -54,18 +52,14 @@ public final class Verify {
 
     /** Compares only keys that match one of these patterns, as {@code KEYS} takes them; all if there is none. */
     public Verify include(String... patterns) {
-        filter = new KeyFilter(globs(patterns), filter.exclude());
+        filter = filter.including(patterns);
         return this;
     }
 
     /** Leaves out keys that match one of these patterns, also if they match one of {@link #include}. */
     public Verify exclude(String... patterns) {
-        filter = new KeyFilter(filter.include(), globs(patterns));
+        filter = filter.excluding(patterns);
         return this;
-    }
-
-    private static List<Glob> globs(String... patterns) {
-        return Arrays.stream(patterns).map(Glob::new).toList();
     }
 
     /**

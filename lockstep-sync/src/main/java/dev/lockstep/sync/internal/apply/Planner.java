@@ -250,7 +250,7 @@ public final class Planner {
     private SlotCommand restored(SlotCommand command) {
         byte[] payload = command.words().bytes(3);
         byte[] key = command.words().bytes(1);
-        byte[] form = form(payload, "the key '" + KeyText.brief(key, 0, key.length) + "'");
+        byte[] form = form(payload, "the key '" + KeyText.brief(key) + "'");
         return form == payload
                 ? command
                 : new SlotCommand(command.command(), command.words().with(3, form), command.slot());

@@ -159,7 +159,7 @@ public final class SnapshotKeys {
     /** Adds the key to a refusal. Damage stays the direct cause, since a new snapshot may cure it. */
     static OperatorNeededException named(int database, byte[] key, OperatorNeededException why) {
         return new OperatorNeededException(
-                "The key '" + KeyText.brief(key, 0, key.length) + "' (database " + database + ") cannot be copied: "
+                "The key '" + KeyText.brief(key) + "' (database " + database + ") cannot be copied: "
                         + why.getMessage(),
                 why.getCause() instanceof RdbDamageException damage ? damage : why);
     }

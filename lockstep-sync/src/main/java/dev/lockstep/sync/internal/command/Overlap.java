@@ -81,6 +81,6 @@ public final class Overlap {
     }
 
     private static String example(byte[] beginning, int database) {
-        return "'" + KeyText.brief(beginning, 0, beginning.length) + "1' (database " + database + ")";
+        return "'" + KeyText.brief(beginning) + "1' (database " + database + ")";
     }
 }

@@ -167,7 +167,7 @@ public final class SelectionDecision {
     private static Left unknown(ReplicatedCommand command, CommandWords words) {
         int[] written = command.written(words);
         byte[] key = words.bytes(written[written.length - 1]);
-        return Left.refused(command.words() + " makes the key '" + KeyText.brief(key, 0, key.length)
+        return Left.refused(command.words() + " makes the key '" + KeyText.brief(key)
                 + "', which is copied, from keys that are not copied. Copy what belongs together,"
                 + " or nothing of it");
     }

@@ -114,16 +114,13 @@ public final class UnitMapping {
                 }
                 if (!map.treatsAlike(Arrays.copyOf(pattern, star))) {
                     throw new OperatorNeededException("The copy stops before a SORT of the key '"
-                            + brief(words.bytes(1))
-                            + "': its pattern '" + brief(pattern) + "' may name keys with a mapped prefix, and keys"
+                            + KeyText.brief(words.bytes(1))
+                            + "': its pattern '" + KeyText.brief(pattern)
+                            + "' may name keys with a mapped prefix, and keys"
                             + " without it. Leave out the key that SORT stores with --exclude");
                 }
                 mapped[i] = map.name(pattern);
             }
         }
-    }
-
-    private static String brief(byte[] word) {
-        return KeyText.brief(word, 0, word.length);
     }
 }

@@ -22,7 +22,6 @@ public record DatabaseKey(int database, ByteBuffer name) {
 
     @Override
     public String toString() {
-        byte[] bytes = bytes();
-        return "key '" + KeyText.brief(bytes, 0, bytes.length) + "' (database " + database + ")";
+        return "key '" + KeyText.brief(bytes()) + "' (database " + database + ")";
     }
 }

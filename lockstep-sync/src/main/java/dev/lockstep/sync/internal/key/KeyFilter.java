@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.key;
 
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -12,6 +13,16 @@ public record KeyFilter(List<Glob> include, List<Glob> exclude) {
     public KeyFilter {
         include = List.copyOf(include);
         exclude = List.copyOf(exclude);
+    }
+
+    /** The same filter with other include patterns. */
+    public KeyFilter including(String... patterns) {
+        return new KeyFilter(Arrays.stream(patterns).map(Glob::new).toList(), exclude);
+    }
+
+    /** The same filter with other exclude patterns. */
+    public KeyFilter excluding(String... patterns) {
+        return new KeyFilter(include, Arrays.stream(patterns).map(Glob::new).toList());
     }
 
     public boolean isAll() {

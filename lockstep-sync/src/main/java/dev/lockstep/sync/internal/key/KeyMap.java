@@ -181,7 +181,8 @@ public final class KeyMap {
     public @Nullable String conflict(byte[] source) {
         byte[] name = realName(source);
         if (name != source && OwnKeys.has(ByteBuffer.wrap(name))) {
-            return "the key '" + brief(source) + "' would become '" + brief(name) + "', a name of the copy's own keys";
+            return "the key '" + KeyText.brief(source) + "' would become '" + KeyText.brief(name)
+                    + "', a name of the copy's own keys";
         }
         if (name != source || Arrays.equals(unmapped(name), source)) {
             return null;
@@ -190,8 +191,8 @@ public final class KeyMap {
                 .filter(prefix -> begins(name, prefix.to()))
                 .findFirst()
                 .orElseThrow();
-        return "the keys '" + brief(replaced(name, taken.to(), taken.from())) + "' and '" + brief(source)
-                + "' would both become '" + brief(name) + "'";
+        return "the keys '" + KeyText.brief(replaced(name, taken.to(), taken.from())) + "' and '"
+                + KeyText.brief(source) + "' would both become '" + KeyText.brief(name) + "'";
     }
 
     /** Whether some keys keep their names, while others get new ones. */
@@ -210,10 +211,6 @@ public final class KeyMap {
                 .map(prefix -> prefix.from().clone())
                 .filter(from -> from.length > beginning.length && begins(from, beginning))
                 .toList();
-    }
-
-    private static String brief(byte[] key) {
-        return KeyText.brief(key, 0, key.length);
     }
 
     private static boolean begins(byte[] key, byte[] prefix) {

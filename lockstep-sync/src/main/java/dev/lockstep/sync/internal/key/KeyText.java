@@ -28,6 +28,11 @@ public final class KeyText {
     }
 
     /** For use between single quotes in a message: the beginning of a key, and its length if it was cut. */
+    public static String brief(byte[] key) {
+        return brief(key, 0, key.length);
+    }
+
+    /** The same for a key within an array. */
     public static String brief(byte[] data, int from, int length) {
         if (length <= BRIEF) {
             return quotable(data, from, from + length);

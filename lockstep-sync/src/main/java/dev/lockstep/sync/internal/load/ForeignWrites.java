@@ -135,7 +135,7 @@ final class ForeignWrites {
                 .bulks();
         if (keys.isEmpty()) {
             byte[] name = words.bytes(0);
-            throw new OperatorNeededException("the target does not know '" + KeyText.brief(name, 0, name.length)
+            throw new OperatorNeededException("the target does not know '" + KeyText.brief(name)
                     + "' as a command on keys. If the source has renamed a command to this, give the target the same"
                     + " rename-command. If it is a module's, load that module at the target");
         }

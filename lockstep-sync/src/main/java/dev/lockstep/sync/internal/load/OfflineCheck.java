@@ -90,8 +90,7 @@ final class OfflineCheck {
                     search != null
                             ? SearchCommands.leftOut(search)
                             : "The files have the command '"
-                                    + KeyText.brief(
-                                            words.bytes(0), 0, words.view(0).remaining())
+                                    + KeyText.brief(words.bytes(0))
                                     + "'. Only a target that knows it can take them: one with the same rename-command, or with its module");
         } else if (command == ReplicatedCommand.SCRIPT_LOAD) {
             ForeignWrites.storeScript(scripts, words.bytes(2));

@@ -91,7 +91,7 @@ final class TargetSizes {
                             + primary.node() + " takes them: it does not tell its " + WORD);
         } else if (limit >= 0 && length > limit) {
             throw new OperatorNeededException(words.name() + " of the key '"
-                    + KeyText.brief(words.bytes(1), 0, words.view(1).remaining())
+                    + KeyText.brief(words.bytes(1))
                     + "' needs " + length + " bytes in one piece, and " + primary.node() + " takes " + limit
                     + ". Raise its " + setting
                     + ", or leave the key out with --exclude");

@@ -85,7 +85,7 @@ public final class ExistingKeys {
                     all.stream().filter(key -> Staging.kind(key) == null).toList();
             hasLeftovers |= page.size() < all.size();
             if (example == null && !page.isEmpty()) {
-                example = KeyText.brief(page.get(0), 0, page.get(0).length);
+                example = KeyText.brief(page.get(0));
                 database = where;
             }
             keys += page.size();

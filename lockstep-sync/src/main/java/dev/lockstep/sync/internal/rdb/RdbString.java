@@ -138,6 +138,15 @@ public final class RdbString {
         from = 0;
     }
 
+    /** The plain length of the string whose first bytes these are; 0 for one that was written as a number. */
+    static long announcedLength(byte[] head) {
+        int first = head[0] & 0xff;
+        if (first == COMPRESSED) {
+            return number(head, 1 + headLength(head[1] & 0xff));
+        }
+        return first >>> 6 == 3 ? 0 : number(head, 0);
+    }
+
     private static int headLength(int first) {
         return switch (first >>> 6) {
             case 0 -> 1;

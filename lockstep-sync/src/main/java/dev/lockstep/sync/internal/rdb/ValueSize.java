@@ -24,7 +24,6 @@ public record ValueSize(long bytes, long elements, Kind kind) {
     private static final int LONGEST_NUMBER = 20;
 
     private static final int LONGEST_HEAD = 19;
-    private static final int COMPRESSED = 0xc3;
 
     /** For a string or an element. */
     public static long ofText(ByteBuffer text) {
@@ -107,20 +106,6 @@ public record ValueSize(long bytes, long elements, Kind kind) {
         }
         ByteBuffer head = ByteBuffer.allocate((int) Math.min(LONGEST_HEAD, encoded.to() - encoded.from()));
         encoded.source().fill(encoded.from(), head);
-        int first = Byte.toUnsignedInt(head.get(0));
-        if (first == COMPRESSED) {
-            number(head.position(1));
-            return number(head);
-        }
-        return first >>> 6 == 3 ? 0 : number(head.position(0));
-    }
-
-    private static long number(ByteBuffer head) {
-        int first = Byte.toUnsignedInt(head.get());
-        return switch (first >>> 6) {
-            case 0 -> first;
-            case 1 -> (first & 0x3f) * 256L + Byte.toUnsignedInt(head.get());
-            default -> first == 0x80 ? Integer.toUnsignedLong(head.getInt()) : head.getLong();
-        };
+        return RdbString.announcedLength(head.array());
     }
 }

@@ -97,7 +97,7 @@ public final class KeyConflicts {
     }
 
     public static String inBoth(byte[] key, int one, int other) {
-        return "the key '" + KeyText.brief(key, 0, key.length) + "' is in the databases " + Math.min(one, other)
-                + " and " + Math.max(one, other) + ", which become one";
+        return "the key '" + KeyText.brief(key) + "' is in the databases " + Math.min(one, other) + " and "
+                + Math.max(one, other) + ", which become one";
     }
 }
