@@ -55,14 +55,14 @@ class ArchitectureTest {
             "watch",
             "Watch Http",
             "topology nearcache sync drill doctor cli local",
-            "TopologyWatcher ClientExecution CopyExecution DatabaseExecution CacheProgram Sync Verify Observation Asker Deadline Flow NodeProxy"
+            "TopologyWatcher ClientExecution CopyExecution DatabaseExecution CacheProgram Sync VerifyRun Observation Asker Deadline Flow NodeProxy"
                     + " ClientProgram Certificates RepeatedComparison WatcherLoop TopologyMonitor LoadReport LoadRun LoadProgress Backup BackupAge VerifyCommand Until AcceptOption");
 
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
     private static final Map<String, String> RANDOM = Map.of(
             "topology client nearcache", "",
             "drill", "CopyPlan CopyWorkload Crew DatabaseWorkload Schedule Workload",
-            "sync", "TargetFacts Serial SpoolRecord Ownership Verify",
+            "sync", "TargetFacts Serial SpoolRecord Ownership VerifyRun",
             "readthrough", "CachedDatabase");
 
     private static final String CLIENT_ROOMS =
