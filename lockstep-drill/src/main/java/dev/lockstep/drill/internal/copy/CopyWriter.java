@@ -152,12 +152,11 @@ final class CopyWriter implements AutoCloseable {
     }
 
     private void sendAll(List<CopyWrite> batch) {
+        RedisAsyncCommands<String, String> primary =
+                source.primary().within(TIMEOUT).async();
         List<CompletableFuture<?>> replies = new ArrayList<>();
         for (CopyWrite write : batch) {
-            replies.add(
-                    write.parts().isEmpty()
-                            ? sent(source.primary().within(TIMEOUT).async(), write)
-                            : transaction(write));
+            replies.add(write.parts().isEmpty() ? sent(primary, write) : transaction(write));
         }
         for (int i = 0; i < replies.size(); i++) {
             settle(batch.get(i), replies.get(i));
