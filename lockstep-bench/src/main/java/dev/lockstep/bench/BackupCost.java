@@ -6,7 +6,6 @@ import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.internal.InfoText;
 import java.io.IOException;
 import java.io.PrintStream;
-import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
@@ -77,14 +76,11 @@ public final class BackupCost {
     }
 
     public static void main(String... arguments) throws InterruptedException, IOException {
-        run(Options.parse(BackupCost.class, OPTIONS, arguments), System.out);
+        run(System.out, arguments);
     }
 
     static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
-        return run(Options.read(BackupCost.class, OPTIONS, arguments), out);
-    }
-
-    private static Results run(Options options, PrintStream out) throws InterruptedException, IOException {
+        Options options = Options.parse(BackupCost.class, OPTIONS, arguments);
         try (LocalDeployment source = LocalRedis.standalone()
                         .replicas(1)
                         .config("appendonly", "no")
@@ -115,29 +111,26 @@ public final class BackupCost {
         }
     }
 
-    private double[] round(Way way) throws InterruptedException {
+    private double[] round(Way way) throws InterruptedException, IOException {
         Path folder = primary.directory().resolve("backup");
         Spent primaryBefore = Spent.of(primary);
         Spent replicaBefore = Spent.of(replica);
         CopyMethod.Cost backupCost = new CopyMethod.Cost(0, 0, 0, 0);
         double rate;
-        try {
-            if (way == Way.LOCKSTEP) {
-                try (BackupProcess backup = BackupProcess.backUp(primary.port(), folder, options.number("--heap"))) {
-                    rate = write();
-                    backup.awaitMoment();
-                    backupCost = backup.end().cost(0);
-                }
-                LockstepCopier.remove(folder);
-            } else {
-                if (way == Way.BGSAVE) {
-                    primary.command("BGSAVE");
-                }
+        if (way == Way.LOCKSTEP) {
+            try (BackupProcess backup = BackupProcess.backUp(primary.port(), folder, options.number("--heap"))) {
                 rate = write();
+                backup.awaitMoment();
+                backupCost = backup.end().cost(0);
             }
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
+            LockstepCopier.remove(folder);
+        } else {
+            if (way == Way.BGSAVE) {
+                primary.command("BGSAVE");
+            }
+            rate = write();
         }
+
         while (String.valueOf(primary.command("INFO", "persistence")).contains("rdb_bgsave_in_progress:1")) {
             Thread.sleep(50);
         }

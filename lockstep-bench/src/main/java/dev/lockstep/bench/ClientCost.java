@@ -29,14 +29,11 @@ public final class ClientCost {
     private ClientCost() {}
 
     public static void main(String... arguments) throws IOException, InterruptedException {
-        run(Options.parse(ClientCost.class, OPTIONS, arguments), System.out);
+        run(System.out, arguments);
     }
 
     static void run(PrintStream out, String... arguments) throws IOException, InterruptedException {
-        run(Options.read(ClientCost.class, OPTIONS, arguments), out);
-    }
-
-    private static void run(Options options, PrintStream out) throws IOException, InterruptedException {
+        Options options = Options.parse(ClientCost.class, OPTIONS, arguments);
         try (LocalDeployment sentinel = new Servers(0, 2).start();
                 LocalDeployment cluster = new Servers(3, 1).start()) {
             out.println(sentinel.serverVersion() + ".\n\n| | Lockstep | Lettuce | Ratio |\n|---|---|---|---|");

@@ -45,14 +45,11 @@ public final class CutOverPause {
     }
 
     public static void main(String... arguments) throws InterruptedException, IOException {
-        run(Options.parse(CutOverPause.class, OPTIONS, arguments), System.out);
+        run(System.out, arguments);
     }
 
     static void run(PrintStream out, String... arguments) throws InterruptedException, IOException {
-        run(Options.read(CutOverPause.class, OPTIONS, arguments), out);
-    }
-
-    private static void run(Options options, PrintStream out) throws InterruptedException, IOException {
+        Options options = Options.parse(CutOverPause.class, OPTIONS, arguments);
         Servers servers = new Servers(0, 0);
         try (LocalDeployment source = servers.start();
                 LocalDeployment target = servers.start()) {

@@ -19,7 +19,6 @@ import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.stream.Stream;
 
 /**
  * Measures hits, misses and writes of a cache that is never older than its database, beside plain cache-aside, which promises nothing.
@@ -32,10 +31,8 @@ public final class DatabaseCosts {
     private static final int MANY = 16;
     private static final int WRITES_A_SECOND = 100;
 
-    private static final List<Options.Spec> OPTIONS = Stream.concat(
-                    Options.rounds(9, 1_000, 3).stream(),
-                    Stream.of(new Options.Spec("--load", "only this load, from 1 to 7; 0 for all", 0, 0)))
-            .toList();
+    private static final List<Options.Spec> OPTIONS =
+            Options.rounds(9, 1_000, 3, new Options.Spec("--load", "only this load, from 1 to 7; 0 for all", 0, 0));
 
     private static final List<ResultTable.Column> FIGURES = List.of(
             new ResultTable.Column("calls/s", 0, true),
@@ -62,15 +59,11 @@ public final class DatabaseCosts {
     }
 
     public static void main(String... arguments) throws Exception {
-        run(Options.parse(DatabaseCosts.class, OPTIONS, arguments), System.out);
+        run(System.out, arguments);
     }
 
-    static Results run(PrintStream out, String... arguments) throws Exception {
-        return run(Options.read(DatabaseCosts.class, OPTIONS, arguments), out);
-    }
-
-    private static Results run(Options options, PrintStream out)
-            throws InterruptedException, IOException, SQLException {
+    static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException, SQLException {
+        Options options = Options.parse(DatabaseCosts.class, OPTIONS, arguments);
         RedisClient client = RedisClient.create();
         try (LocalDeployment redis = new Servers(0, 0).start();
                 Products products = new Products(MANY);
@@ -102,7 +95,8 @@ public final class DatabaseCosts {
         }
     }
 
-    private void compare(List<ProductCache> caches, Results evidence) throws InterruptedException, SQLException {
+    private void compare(List<ProductCache> caches, Results evidence)
+            throws InterruptedException, IOException, SQLException {
         for (ProductCache cache : caches) {
             for (int id = 0; id < Products.ROWS; id++) {
                 cache.read().get(id);

@@ -4,7 +4,6 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
 import java.io.IOException;
 import java.io.PrintStream;
-import java.io.UncheckedIOException;
 import java.util.List;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.args.FlushMode;
@@ -39,14 +38,11 @@ public final class FullCopy {
     private FullCopy() {}
 
     public static void main(String... arguments) throws InterruptedException, IOException {
-        run(Options.parse(FullCopy.class, OPTIONS, arguments), System.out);
+        run(System.out, arguments);
     }
 
     static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
-        return run(Options.read(FullCopy.class, OPTIONS, arguments), out);
-    }
-
-    private static Results run(Options options, PrintStream out) throws InterruptedException, IOException {
+        Options options = Options.parse(FullCopy.class, OPTIONS, arguments);
         Servers servers = new Servers(0, 0);
         int heap = options.number("--heap");
         List<CopyMethod> methods = List.of(
@@ -87,15 +83,10 @@ public final class FullCopy {
     }
 
     private static double[] copied(CopyMethod method, int keys, LocalServer source, LocalServer target)
-            throws InterruptedException {
+            throws InterruptedException, IOException {
         empty(target);
         double before = Servers.cpuSeconds(target.pid());
-        CopyMethod.Cost taken;
-        try {
-            taken = method.copy(source, target);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+        CopyMethod.Cost taken = method.copy(source, target);
         double cpu = Servers.cpuSeconds(target.pid()) - before;
         long held = target.command("DBSIZE") instanceof Long number ? number : 0;
         if (held < keys || held > keys + MOST_OWN_KEYS) {

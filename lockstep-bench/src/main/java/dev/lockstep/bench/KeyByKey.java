@@ -4,7 +4,6 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.sync.Sync;
 import java.io.IOException;
 import java.io.PrintStream;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -34,15 +33,12 @@ public final class KeyByKey {
 
     private KeyByKey() {}
 
-    public static void main(String... arguments) throws InterruptedException {
-        run(Options.parse(KeyByKey.class, OPTIONS, arguments), System.out);
+    public static void main(String... arguments) throws InterruptedException, IOException {
+        run(System.out, arguments);
     }
 
-    static Results run(PrintStream out, String... arguments) throws InterruptedException {
-        return run(Options.read(KeyByKey.class, OPTIONS, arguments), out);
-    }
-
-    private static Results run(Options options, PrintStream out) throws InterruptedException {
+    static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
+        Options options = Options.parse(KeyByKey.class, OPTIONS, arguments);
         Servers servers = new Servers(0, 0);
         try (LocalDeployment source = servers.start();
                 LocalDeployment target = servers.start();
@@ -57,11 +53,7 @@ public final class KeyByKey {
                     Way::name,
                     way -> {
                         source.primary().command("ACL", "SETUSER", "default", way.aclRule());
-                        try {
-                            return round(source, target, options);
-                        } catch (IOException e) {
-                            throw new UncheckedIOException(e);
-                        }
+                        return round(source, target, options);
                     });
             return evidence;
         }

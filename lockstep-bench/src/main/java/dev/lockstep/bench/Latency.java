@@ -2,6 +2,7 @@ package dev.lockstep.bench;
 
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
+import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;
 import java.util.Collections;
@@ -15,7 +16,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.locks.LockSupport;
-import java.util.stream.Stream;
 
 /**
  * Latency of blocking calls at a {@link FixedRate}, through Lockstep, Lettuce, Redisson and Jedis, against one server.
@@ -24,10 +24,8 @@ import java.util.stream.Stream;
  */
 public final class Latency {
     private static final int THREADS = 16;
-    private static final List<Options.Spec> OPTIONS = Stream.concat(
-                    Options.rounds(10, 1_000, 1).stream(),
-                    Stream.of(new Options.Spec("--rate", "calls per second; 0 for 1,000 and 10,000", 0, 0)))
-            .toList();
+    private static final List<Options.Spec> OPTIONS =
+            Options.rounds(10, 1_000, 1, new Options.Spec("--rate", "calls per second; 0 for 1,000 and 10,000", 0, 0));
 
     private final Keys keys = new Keys();
     private final ExecutorService pool = Executors.newFixedThreadPool(THREADS);
@@ -37,15 +35,15 @@ public final class Latency {
         this.options = options;
     }
 
-    public static void main(String... arguments) throws InterruptedException {
-        new Latency(Options.parse(Latency.class, OPTIONS, arguments)).measure(System.out);
+    public static void main(String... arguments) throws InterruptedException, IOException {
+        run(System.out, arguments);
     }
 
-    static void run(PrintStream out, String... arguments) throws InterruptedException {
-        new Latency(Options.read(Latency.class, OPTIONS, arguments)).measure(out);
+    static void run(PrintStream out, String... arguments) throws InterruptedException, IOException {
+        new Latency(Options.parse(Latency.class, OPTIONS, arguments)).measure(out);
     }
 
-    private void measure(PrintStream out) throws InterruptedException {
+    private void measure(PrintStream out) throws InterruptedException, IOException {
         Servers servers = new Servers(0, 0);
         try (LocalDeployment deployment = servers.start();
                 Lockstep cache =
@@ -69,7 +67,7 @@ public final class Latency {
     }
 
     /** Calls at full speed, because at a low rate the JIT compiler would take minutes. This also fills the clients' pools. */
-    private void warmUp(List<Contender> contenders) throws InterruptedException {
+    private void warmUp(List<Contender> contenders) throws InterruptedException, IOException {
         RoundRunner load = new RoundRunner(keys);
         LoadShape shape = new LoadShape("the warm-up", THREADS, 1, 1);
         Duration time = Duration.ofMillis(options.number("--millis"));

@@ -62,14 +62,11 @@ public final class NearCacheHits {
     }
 
     public static void main(String... arguments) throws InterruptedException, IOException {
-        run(Options.parse(NearCacheHits.class, OPTIONS, arguments), System.out);
+        run(System.out, arguments);
     }
 
     static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
-        return run(Options.read(NearCacheHits.class, OPTIONS, arguments), out);
-    }
-
-    private static Results run(Options options, PrintStream out) throws InterruptedException, IOException {
+        Options options = Options.parse(NearCacheHits.class, OPTIONS, arguments);
         try (LocalDeployment redis = new Servers(0, 1).start();
                 RedissonLocalMaps redisson = new RedissonLocalMaps(redis.primary(), 2 * ENTRIES);
                 Lockstep cache = Lockstep.connect(redis.uri());
@@ -107,7 +104,7 @@ public final class NearCacheHits {
         } while (near.stats().misses() > before);
     }
 
-    private void compare(int threads, Copies other, Results evidence) throws InterruptedException {
+    private void compare(int threads, Copies other, Results evidence) throws InterruptedException, IOException {
         evidence.compare(
                 threads == 1 ? "1 thread" : threads + " threads",
                 FIGURES,

@@ -27,12 +27,14 @@ record Options(Map<String, Integer> numbers, @Nullable Path out, String command)
      */
     record Spec(String option, String meaning, int byDefault, int least) {}
 
-    /** The options that most benchmarks share. */
-    static List<Spec> rounds(int rounds, int millis, int warmups) {
-        return List.of(
+    /** The options that most benchmarks share, and then those of one benchmark. */
+    static List<Spec> rounds(int rounds, int millis, int warmups, Spec... own) {
+        List<Spec> all = new ArrayList<>(List.of(
                 new Spec("--rounds", "counted rounds per load and client", rounds, 1),
                 new Spec("--millis", "how long a round takes, in milliseconds", millis, 1),
-                new Spec("--warmups", "rounds before, not counted", warmups, 0));
+                new Spec("--warmups", "rounds before, not counted", warmups, 0)));
+        all.addAll(List.of(own));
+        return all;
     }
 
     /** Reads the command line of {@code benchmark}. On wrong usage it prints the reason, and exits with code 2. */

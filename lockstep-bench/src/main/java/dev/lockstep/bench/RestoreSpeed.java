@@ -7,7 +7,6 @@ import dev.lockstep.sync.LoadListener;
 import dev.lockstep.sync.Restore;
 import java.io.IOException;
 import java.io.PrintStream;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -59,14 +58,11 @@ public final class RestoreSpeed {
     }
 
     public static void main(String... arguments) throws InterruptedException, IOException {
-        run(Options.parse(RestoreSpeed.class, OPTIONS, arguments), System.out);
+        run(System.out, arguments);
     }
 
     static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
-        return run(Options.read(RestoreSpeed.class, OPTIONS, arguments), out);
-    }
-
-    private static Results run(Options options, PrintStream out) throws InterruptedException, IOException {
+        Options options = Options.parse(RestoreSpeed.class, OPTIONS, arguments);
         try (LocalDeployment target = new Servers(0, 0).start();
                 LocalDeployment starting =
                         LocalRedis.standalone().config("appendonly", "yes").start()) {
@@ -115,7 +111,7 @@ public final class RestoreSpeed {
         Files.move(shard.resolve("appendonlydir"), directory.resolve("appendonlydir"));
     }
 
-    private double[] restore(LocalServer target) {
+    private double[] restore(LocalServer target) throws IOException {
         double before = Servers.cpuSeconds(target.pid());
         try (Jedis jedis = Servers.jedis(target);
                 BackupProcess restore = BackupProcess.restore(folder, target.port(), heap)) {
@@ -124,8 +120,6 @@ public final class RestoreSpeed {
             requireAll(jedis);
             jedis.flushAll(FlushMode.SYNC);
             return new double[] {cost.seconds(), cost.cpuSeconds(), cost.peakMegabytes(), cpu};
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
         }
     }
 

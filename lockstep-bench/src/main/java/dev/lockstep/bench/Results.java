@@ -44,7 +44,7 @@ final class Results {
             List<C> contenders,
             Function<C, String> name,
             Turns.Play<C> round)
-            throws InterruptedException {
+            throws InterruptedException, IOException {
         Map<String, List<double[]>> rounds = new LinkedHashMap<>();
         Turns.take(contenders, options.number("--warmups"), options.number("--rounds"), round)
                 .forEach((contender, figures) -> rounds.put(name.apply(contender), figures));

@@ -34,11 +34,7 @@ public final class ServerLoad {
     private ServerLoad() {}
 
     public static void main(String... arguments) throws InterruptedException {
-        run(Options.parse(ServerLoad.class, OPTIONS, arguments), System.out);
-    }
-
-    static List<Row> run(PrintStream out, String... arguments) throws InterruptedException {
-        return run(Options.read(ServerLoad.class, OPTIONS, arguments), out);
+        run(System.out, arguments);
     }
 
     /**
@@ -64,7 +60,8 @@ public final class ServerLoad {
         }
     }
 
-    private static List<Row> run(Options options, PrintStream out) throws InterruptedException {
+    static List<Row> run(PrintStream out, String... arguments) throws InterruptedException {
+        Options options = Options.parse(ServerLoad.class, OPTIONS, arguments);
         int shards = options.number("--shards");
         LocalRedis plan = shards == 0
                 ? LocalRedis.sentinel().replicas(2).downAfter(DOWN_AFTER)

@@ -9,7 +9,6 @@ import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.masterreplica.MasterReplica;
 import io.lettuce.core.masterreplica.StatefulRedisMasterReplicaConnection;
 import java.io.IOException;
-import java.io.PrintStream;
 import java.time.Duration;
 import java.util.List;
 
@@ -36,10 +35,7 @@ public final class SessionReads {
     }
 
     public static void main(String... arguments) throws InterruptedException, IOException {
-        run(Options.parse(SessionReads.class, Options.rounds(9, 1_000, 4), arguments), System.out);
-    }
-
-    private static void run(Options options, PrintStream out) throws InterruptedException, IOException {
+        Options options = Options.parse(SessionReads.class, Options.rounds(9, 1_000, 4), arguments);
         RedisClient client = RedisClient.create();
         Servers servers = new Servers(0, 2);
         try (LocalDeployment redis = servers.start();
@@ -55,7 +51,7 @@ public final class SessionReads {
                     "GET, every tenth call a SET, values of 100 bytes, 10,000 keys; " + redis.serverVersion() + ", "
                             + servers,
                     options,
-                    out);
+                    System.out);
             List<Contender> contenders = List.of(
                     LettuceCalls.contender("Lockstep, replica()", cache.replica()),
                     LettuceCalls.contender("Lettuce, ReadFrom.REPLICA", replicas.sync(), replicas.async()),

@@ -54,14 +54,11 @@ public final class SyncLag {
     }
 
     public static void main(String... arguments) throws InterruptedException, IOException {
-        run(Options.parse(SyncLag.class, OPTIONS, arguments), System.out);
+        run(System.out, arguments);
     }
 
     static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
-        return run(Options.read(SyncLag.class, OPTIONS, arguments), out);
-    }
-
-    private static Results run(Options options, PrintStream out) throws InterruptedException, IOException {
+        Options options = Options.parse(SyncLag.class, OPTIONS, arguments);
         Servers servers = new Servers(0, 0);
         try (LocalDeployment source = servers.start();
                 LocalDeployment replica = servers.start();

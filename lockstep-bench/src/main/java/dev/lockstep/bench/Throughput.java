@@ -7,7 +7,6 @@ import java.io.PrintStream;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Stream;
 
 /**
  * Throughput of the primary view beside Lettuce, Redisson and Jedis, against one real deployment, in one process.
@@ -16,14 +15,13 @@ import java.util.stream.Stream;
  */
 public final class Throughput {
 
-    private static final List<Options.Spec> OPTIONS = Stream.concat(
-                    Options.rounds(9, 1_000, 3).stream(),
-                    Stream.of(
-                            new Options.Spec("--shape", "only this load, from 1 on; 0 for all", 0, 0),
-                            new Options.Spec("--shards", "shards of a cluster; 0 for none", 0, 0),
-                            new Options.Spec(
-                                    "--replicas", "of each primary; 0 without shards: one server, no Sentinel", 2, 0)))
-            .toList();
+    private static final List<Options.Spec> OPTIONS = Options.rounds(
+            9,
+            1_000,
+            3,
+            new Options.Spec("--shape", "only this load, from 1 on; 0 for all", 0, 0),
+            new Options.Spec("--shards", "shards of a cluster; 0 for none", 0, 0),
+            new Options.Spec("--replicas", "of each primary; 0 without shards: one server, no Sentinel", 2, 0));
 
     private static final List<ResultTable.Column> FIGURES = List.of(
             new ResultTable.Column("ops/s", 0, true),
@@ -33,14 +31,11 @@ public final class Throughput {
     private Throughput() {}
 
     public static void main(String... arguments) throws InterruptedException, IOException {
-        run(Options.parse(Throughput.class, OPTIONS, arguments), System.out);
+        run(System.out, arguments);
     }
 
     static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
-        return run(Options.read(Throughput.class, OPTIONS, arguments), out);
-    }
-
-    private static Results run(Options options, PrintStream out) throws InterruptedException, IOException {
+        Options options = Options.parse(Throughput.class, OPTIONS, arguments);
         Servers servers = new Servers(options.number("--shards"), options.number("--replicas"));
         try (LocalDeployment deployment = servers.start();
                 Lockstep cache =

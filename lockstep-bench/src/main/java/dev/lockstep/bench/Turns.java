@@ -1,5 +1,6 @@
 package dev.lockstep.bench;
 
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -14,7 +15,7 @@ final class Turns {
 
     /** Runs one round of one contender, and returns its figures. */
     interface Play<C> {
-        double[] play(C contender) throws InterruptedException;
+        double[] play(C contender) throws InterruptedException, IOException;
     }
 
     /**
@@ -22,7 +23,7 @@ final class Turns {
      * @return the figures of each contender, round by round, in the order of {@code contenders}
      */
     static <C> Map<C, List<double[]>> take(List<C> contenders, int warmups, int rounds, Play<C> play)
-            throws InterruptedException {
+            throws InterruptedException, IOException {
         Map<C, List<double[]>> done = new LinkedHashMap<>();
         contenders.forEach(contender -> done.put(contender, new ArrayList<>()));
         for (int round = -warmups; round < rounds; round++) {

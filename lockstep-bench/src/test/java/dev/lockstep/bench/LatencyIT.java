@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 class LatencyIT {
 
     @Test
-    void everyClientRunsAtBothRatesWithoutAFailedCall() throws InterruptedException {
+    void everyClientRunsAtBothRatesWithoutAFailedCall() throws Exception {
         var text = new ByteArrayOutputStream();
 
         Latency.run(new PrintStream(text, true, StandardCharsets.UTF_8), "--rounds", "2", "--millis", "50");
