@@ -3,14 +3,12 @@ package dev.lockstep.bench;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.topology.internal.InfoText;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import redis.clients.jedis.Jedis;
 
 /** Measures what a primary and its replica spend on one snapshot and the writes after it, beside {@code BGSAVE} and no backup. */
@@ -43,23 +41,6 @@ public final class BackupCost {
 
         Way(String title) {
             this.title = title;
-        }
-    }
-
-    /** What a server and the processes that it forked have used since its start. */
-    private record Spent(double cpuSeconds, long forks) {
-
-        static Spent of(LocalServer server) {
-            InfoText info = new InfoText(String.valueOf(server.command("INFO")));
-            return new Spent(
-                    Stream.of("user", "sys", "user_children", "sys_children")
-                            .mapToDouble(kind -> Double.parseDouble(String.valueOf(info.field("used_cpu_" + kind))))
-                            .sum(),
-                    info.number("total_forks", 0));
-        }
-
-        Spent since(Spent earlier) {
-            return new Spent(cpuSeconds - earlier.cpuSeconds, forks - earlier.forks);
         }
     }
 
@@ -113,8 +94,8 @@ public final class BackupCost {
 
     private double[] round(Way way) throws InterruptedException, IOException {
         Path folder = primary.directory().resolve("backup");
-        Spent primaryBefore = Spent.of(primary);
-        Spent replicaBefore = Spent.of(replica);
+        ServerCounters primaryBefore = ServerCounters.of(primary);
+        ServerCounters replicaBefore = ServerCounters.of(replica);
         CopyMethod.Cost backupCost = new CopyMethod.Cost(0, 0, 0, 0);
         double rate;
         if (way == Way.LOCKSTEP) {
@@ -134,13 +115,13 @@ public final class BackupCost {
         while (String.valueOf(primary.command("INFO", "persistence")).contains("rdb_bgsave_in_progress:1")) {
             Thread.sleep(50);
         }
-        Spent atPrimary = Spent.of(primary).since(primaryBefore);
-        Spent atReplica = Spent.of(replica).since(replicaBefore);
+        ServerCounters atPrimary = ServerCounters.of(primary);
+        ServerCounters atReplica = ServerCounters.of(replica);
         return new double[] {
-            atPrimary.cpuSeconds,
-            (double) atPrimary.forks,
-            atReplica.cpuSeconds,
-            (double) atReplica.forks,
+            atPrimary.allCpuSeconds() - primaryBefore.allCpuSeconds(),
+            (double) (atPrimary.forks() - primaryBefore.forks()),
+            atReplica.allCpuSeconds() - replicaBefore.allCpuSeconds(),
+            (double) (atReplica.forks() - replicaBefore.forks()),
             rate,
             backupCost.cpuSeconds(),
             backupCost.peakMegabytes()

@@ -8,7 +8,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.List;
 
 /** A backup or a restore in a JVM of its own, which prints the time and memory that it used. */
 final class BackupProcess implements AutoCloseable {
@@ -20,11 +19,7 @@ final class BackupProcess implements AutoCloseable {
 
     private BackupProcess(String job, Path folder, int port, int heapMegabytes) throws IOException {
         this.folder = folder;
-        this.process = ProcessCopy.start(
-                BackupProcess.class,
-                heapMegabytes,
-                List.of(job, folder.toString(), Integer.toString(port)),
-                ProcessBuilder.Redirect.INHERIT);
+        this.process = ProcessCopy.start(BackupProcess.class, heapMegabytes, job, folder, port);
     }
 
     /** Runs until {@link #end}. */

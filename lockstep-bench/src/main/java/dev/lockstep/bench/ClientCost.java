@@ -55,8 +55,7 @@ public final class ClientCost {
             for (int round = 0; round < rounds; round++) {
                 theirs[round] = measure(primary, reads, () -> lettuce.sync().get("key"));
                 // Open only for its own turn, since its polls would count for Lettuce too.
-                try (Lockstep lockstep =
-                        Lockstep.builder(Servers.deployment(redis).build()).connect()) {
+                try (Lockstep lockstep = Servers.connect(redis)) {
                     lockstep.primary().sync().get("key");
                     ours[round] = measure(
                             primary, reads, () -> lockstep.primary().sync().get("key"));
@@ -65,15 +64,14 @@ public final class ClientCost {
         } finally {
             client.shutdown();
         }
-        double infos = median(Arrays.stream(ours).mapToDouble(Cost::infos).toArray());
-        double ofSentinels =
-                median(Arrays.stream(theirs).mapToDouble(Cost::infos).toArray());
+        double infos = Ratios.median(Arrays.stream(ours).map(Cost::infos));
+        double ofSentinels = Ratios.median(Arrays.stream(theirs).map(Cost::infos));
         out.printf(Locale.ROOT, "| `INFO` for each read | %.3f | %.3f | |%n", infos, ofSentinels);
         row(
                 out,
                 "Microseconds of the server in commands, for each read",
-                median(Arrays.stream(ours).mapToDouble(Cost::micros).toArray()),
-                median(Arrays.stream(theirs).mapToDouble(Cost::micros).toArray()));
+                Ratios.median(Arrays.stream(ours).map(Cost::micros)),
+                Ratios.median(Arrays.stream(theirs).map(Cost::micros)));
     }
 
     private static Cost measure(LocalServer primary, int reads, Runnable read) {
@@ -92,11 +90,6 @@ public final class ClientCost {
     private static double stat(InfoText stats, String command, int part) {
         String line = stats.field("cmdstat_" + command);
         return line == null ? 0 : Double.parseDouble(line.split("[=,]", -1)[part]);
-    }
-
-    private static double median(double[] values) {
-        Arrays.sort(values);
-        return values[values.length / 2];
     }
 
     /** All processes idle at the same time, each in a JVM with its default settings. */

@@ -61,7 +61,7 @@ public final class DurableWrites {
                     WriteMethod::name,
                     method -> new DurableRound(method, writers).run(millis).figures());
         } finally {
-            methods.forEach(WriteMethod::close);
+            methods.forEach(method -> method.end().run());
         }
     }
 }

@@ -67,7 +67,7 @@ public final class FailoverDelay {
 
     /** A JVM that has just started on a busy machine may need seconds for its first connection. */
     private static void warmUp(LocalDeployment redis) {
-        Lockstep.builder(Servers.deployment(redis).build()).connect().close();
+        Servers.connect(redis).close();
     }
 
     private static LocalRedis servers(boolean cluster) {

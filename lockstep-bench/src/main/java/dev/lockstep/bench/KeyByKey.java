@@ -92,12 +92,7 @@ public final class KeyByKey {
         }
     }
 
-    /** Includes the CPU time of the child processes, which write the snapshots. */
     private static double cpuSeconds(LocalDeployment server) {
-        return String.valueOf(server.primary().command("INFO", "cpu"))
-                .lines()
-                .filter(line -> line.matches("used_cpu_(sys|user)(_children)?:.*"))
-                .mapToDouble(line -> Double.parseDouble(line.substring(line.indexOf(':') + 1)))
-                .sum();
+        return ServerCounters.of(server.primary()).allCpuSeconds();
     }
 }

@@ -46,8 +46,7 @@ public final class Latency {
     private void measure(PrintStream out) throws InterruptedException, IOException {
         Servers servers = new Servers(0, 0);
         try (LocalDeployment deployment = servers.start();
-                Lockstep cache =
-                        Lockstep.builder(Servers.deployment(deployment).build()).connect();
+                Lockstep cache = Servers.connect(deployment);
                 OtherClients peers = servers.peers(deployment)) {
             out.println("GET and SET in turn from " + THREADS + " threads, values of 100 bytes, 10,000 keys; "
                     + deployment.serverVersion() + ", " + servers + "; " + options.rounds() + ".");

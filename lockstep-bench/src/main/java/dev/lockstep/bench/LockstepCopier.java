@@ -7,37 +7,38 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.List;
 import java.util.stream.Stream;
 
-/** A process that copies one server to another with Lockstep, and ends when they are in sync. Arguments: the two ports. */
+/**
+ * A process that copies one server to another with Lockstep, and ends when they are in sync. Arguments: the two ports.
+ *
+ * <p>With {@link #FOLLOW} as a third argument, it prints {@link #LIVE} instead, and keeps them equal until its input ends.
+ */
 final class LockstepCopier {
 
-    private static final Duration BOUND = Duration.ofMinutes(10);
+    static final String FOLLOW = "follow";
+    static final String LIVE = "LIVE";
 
     private LockstepCopier() {}
 
-    public static void main(String... ports) throws IOException, InterruptedException {
-        run(BOUND, () -> {}, ports);
-    }
-
-    /** Runs once the two servers are in sync. */
-    interface Then {
-        void run() throws IOException;
-    }
-
     /** Copies, and then prints the time and memory that the process used. */
-    static void run(Duration bound, Then then, String... ports) throws IOException, InterruptedException {
+    public static void main(String... arguments) throws IOException, InterruptedException {
+        boolean follow = List.of(arguments).contains(FOLLOW);
         long began = System.currentTimeMillis();
         Path spool = Files.createTempDirectory("lockstep-bench");
         Runtime.getRuntime().addShutdownHook(new Thread(() -> remove(spool)));
-        try (Sync sync = Sync.from(deployment(ports[0]))
-                .to(deployment(ports[1]))
+        try (Sync sync = Sync.from(deployment(arguments[0]))
+                .to(deployment(arguments[1]))
                 .spool(spool)
                 .start()) {
-            if (!sync.awaitInStep(bound)) {
+            if (!sync.awaitInStep(Duration.ofMinutes(follow ? 2 : 10))) {
                 throw new IllegalStateException("Not in step: " + sync.progress());
             }
-            then.run();
+            if (follow) {
+                System.out.println(LIVE);
+                System.in.readAllBytes();
+            }
             System.out.println(ProcessUsage.since(began));
         }
     }

@@ -20,11 +20,7 @@ record ProcessCopy(String name, Class<?> main, int heapMegabytes) implements Cop
     @Override
     public Cost copy(LocalServer source, LocalServer target) throws IOException, InterruptedException {
         long launchedAt = System.currentTimeMillis();
-        Process process = start(
-                main,
-                heapMegabytes,
-                List.of(Integer.toString(source.port()), Integer.toString(target.port())),
-                ProcessBuilder.Redirect.INHERIT);
+        Process process = start(main, heapMegabytes, source.port(), target.port());
         try {
             String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
             if (!process.waitFor(BOUND_MINUTES, TimeUnit.MINUTES) || process.exitValue() != 0) {
@@ -37,8 +33,7 @@ record ProcessCopy(String name, Class<?> main, int heapMegabytes) implements Cop
     }
 
     /** Starts a JVM with this class path. The caller can read its standard output. */
-    static Process start(Class<?> main, int heapMegabytes, List<String> arguments, ProcessBuilder.Redirect errors)
-            throws IOException {
+    static Process start(Class<?> main, int heapMegabytes, Object... arguments) throws IOException {
         List<String> command = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-Xmx" + heapMegabytes + "m",
@@ -47,7 +42,11 @@ record ProcessCopy(String name, Class<?> main, int heapMegabytes) implements Cop
                 "-cp",
                 System.getProperty("java.class.path"),
                 main.getName()));
-        command.addAll(arguments);
-        return new ProcessBuilder(command).redirectError(errors).start();
+        for (Object argument : arguments) {
+            command.add(argument.toString());
+        }
+        return new ProcessBuilder(command)
+                .redirectError(ProcessBuilder.Redirect.INHERIT)
+                .start();
     }
 }

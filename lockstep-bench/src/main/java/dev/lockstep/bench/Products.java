@@ -12,8 +12,6 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
-import java.util.Comparator;
-import java.util.stream.Stream;
 import javax.sql.DataSource;
 
 /**
@@ -108,10 +106,6 @@ final class Products implements AutoCloseable {
     public void close() throws IOException {
         pool.close();
         postgres.close();
-        try (Stream<Path> files = Files.walk(folder)) {
-            for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
-                Files.delete(file);
-            }
-        }
+        LockstepCopier.remove(folder);
     }
 }

@@ -10,8 +10,17 @@ import org.jspecify.annotations.Nullable;
  * @param nanos when the server answered
  * @param requests how often the server read from a connection; commands that arrived together count once
  * @param infos calls of {@code INFO}; NaN for a sentinel, which does not count them
+ * @param childrenCpuSeconds of the processes that it forked, which write the snapshots
  */
-record ServerCounters(long nanos, long connections, double requests, double commands, double infos, double cpuSeconds) {
+record ServerCounters(
+        long nanos,
+        long connections,
+        double requests,
+        double commands,
+        double infos,
+        long forks,
+        double cpuSeconds,
+        double childrenCpuSeconds) {
 
     static ServerCounters of(LocalServer server) {
         InfoText info = new InfoText(String.valueOf(server.command("INFO", "all")));
@@ -22,7 +31,13 @@ record ServerCounters(long nanos, long connections, double requests, double comm
                 number(info.field("total_reads_processed")),
                 number(info.field("total_commands_processed")),
                 number(infoStats == null ? null : infoStats.split("[=,]", -1)[1]),
-                number(info.field("used_cpu_user")) + number(info.field("used_cpu_sys")));
+                info.number("total_forks", 0),
+                number(info.field("used_cpu_user")) + number(info.field("used_cpu_sys")),
+                number(info.field("used_cpu_user_children")) + number(info.field("used_cpu_sys_children")));
+    }
+
+    double allCpuSeconds() {
+        return cpuSeconds + childrenCpuSeconds;
     }
 
     private static double number(@Nullable String value) {

@@ -4,7 +4,6 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.topology.Deployment;
 import io.lettuce.core.cluster.SlotHash;
 import java.io.PrintStream;
 import java.time.Duration;
@@ -104,11 +103,10 @@ public final class ServerLoad {
         } else {
             servers.put("A sentinel", redis.sentinels().get(0));
         }
-        Deployment deployment = Servers.deployment(redis).build();
         List<Lockstep> connected = new ArrayList<>();
         try {
             for (int i = 0; i < clients; i++) {
-                Lockstep client = Lockstep.builder(deployment).connect();
+                Lockstep client = Servers.connect(redis);
                 connected.add(client);
                 client.primary().sync().set(KEY, "written");
                 client.replica().sync().get(KEY);

@@ -1,5 +1,6 @@
 package dev.lockstep.bench;
 
+import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
@@ -35,6 +36,10 @@ record Servers(int shards, int replicas) {
     /** Has a long connect timeout, because a new JVM on a busy machine may need seconds for its first connection. */
     static Deployment.Builder deployment(LocalDeployment servers) {
         return Deployment.parse(servers.uri()).toBuilder().connectTimeout(Duration.ofSeconds(10));
+    }
+
+    static Lockstep connect(LocalDeployment servers) {
+        return Lockstep.builder(deployment(servers).build()).connect();
     }
 
     /** The CPU time of a process in seconds; 0 if no process has this id. */

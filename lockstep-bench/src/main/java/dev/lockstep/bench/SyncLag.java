@@ -74,16 +74,15 @@ public final class SyncLag {
                             "127.0.0.1",
                             Integer.toString(source.primary().port()));
             Process copier = ProcessCopy.start(
-                    LockstepFollower.class,
+                    LockstepCopier.class,
                     options.number("--heap"),
-                    List.of(
-                            Integer.toString(source.primary().port()),
-                            Integer.toString(target.primary().port())),
-                    ProcessBuilder.Redirect.INHERIT);
+                    source.primary().port(),
+                    target.primary().port(),
+                    LockstepCopier.FOLLOW);
             SyncLag lag = new SyncLag(source);
             try (BufferedReader output =
                     new BufferedReader(new InputStreamReader(copier.getInputStream(), StandardCharsets.UTF_8))) {
-                if (!LockstepFollower.LIVE.equals(output.readLine())) {
+                if (!LockstepCopier.LIVE.equals(output.readLine())) {
                     throw new IllegalStateException("Lockstep is not in step");
                 }
                 lag.follow("Lockstep", target.primary(), copier.pid());
@@ -120,7 +119,6 @@ public final class SyncLag {
 
     private ResultTable measure(int rate, Options options) throws IOException {
         Map<String, List<double[]>> rounds = new LinkedHashMap<>();
-        followers.forEach(follower -> rounds.put(follower.name(), new ArrayList<>()));
         for (int round = 0; round < options.number("--rounds"); round++) {
             round(rate, options.number("--millis"))
                     .forEach((name, figures) -> rounds.computeIfAbsent(name, any -> new ArrayList<>())

@@ -38,8 +38,7 @@ public final class Throughput {
         Options options = Options.parse(Throughput.class, OPTIONS, arguments);
         Servers servers = new Servers(options.number("--shards"), options.number("--replicas"));
         try (LocalDeployment deployment = servers.start();
-                Lockstep cache =
-                        Lockstep.builder(Servers.deployment(deployment).build()).connect();
+                Lockstep cache = Servers.connect(deployment);
                 OtherClients peers = servers.peers(deployment)) {
             Results evidence = new Results(
                     "throughput-" + servers.kind(),

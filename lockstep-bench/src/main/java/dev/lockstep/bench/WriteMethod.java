@@ -113,8 +113,4 @@ record WriteMethod(String name, int threads, Write write, Runnable end) {
         }
         return true;
     }
-
-    void close() {
-        end.run();
-    }
 }
