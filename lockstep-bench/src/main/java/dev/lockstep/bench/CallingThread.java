@@ -13,7 +13,6 @@ import org.jspecify.annotations.Nullable;
 final class CallingThread implements Runnable {
 
     private final Contender contender;
-    private final Keys keys;
     private final LoadShape shape;
     private final BooleanSupplier running;
     private final AtomicReference<@Nullable Throwable> failure;
@@ -21,12 +20,10 @@ final class CallingThread implements Runnable {
 
     CallingThread(
             Contender contender,
-            Keys keys,
             LoadShape shape,
             BooleanSupplier running,
             AtomicReference<@Nullable Throwable> failure) {
         this.contender = contender;
-        this.keys = keys;
         this.shape = shape;
         this.running = running;
         this.failure = failure;
@@ -60,16 +57,16 @@ final class CallingThread implements Runnable {
         var random = ThreadLocalRandom.current();
         long count = 0;
         while (running.getAsBoolean()) {
-            call(calls, keys, keys.any(random), isWrite(count));
+            call(calls, Keys.any(random), isWrite(count));
             count++;
         }
         answered.set(count);
     }
 
     /** Makes one blocking SET or GET, and throws if the reply is wrong. */
-    static void call(Calls calls, Keys keys, String key, boolean set) {
-        String reply = set ? calls.set(key, keys.value()) : calls.get(key);
-        if (!(set ? "OK" : keys.value()).equals(reply)) {
+    static void call(Calls calls, String key, boolean set) {
+        String reply = set ? calls.set(key, Keys.VALUE) : calls.get(key);
+        if (!(set ? "OK" : Keys.VALUE).equals(reply)) {
             throw wrong(set ? "SET" : "GET", reply);
         }
     }
@@ -78,9 +75,9 @@ final class CallingThread implements Runnable {
         var random = ThreadLocalRandom.current();
         long count = 0;
         while (running.getAsBoolean()) {
-            String[] names = keys.some(shape.keys(), random);
+            String[] names = Keys.some(shape.keys(), random);
             List<@Nullable String> replies = calls.mget(names);
-            if (replies.size() != names.length || !replies.stream().allMatch(keys.value()::equals)) {
+            if (replies.size() != names.length || !replies.stream().allMatch(Keys.VALUE::equals)) {
                 throw wrong("MGET", replies.toString());
             }
             count++;
@@ -98,11 +95,11 @@ final class CallingThread implements Runnable {
         long count = 0;
         while (running.getAsBoolean()) {
             inFlight.acquireUninterruptibly();
-            String key = keys.any(random);
+            String key = Keys.any(random);
             if (!isWrite(count++)) {
                 calls.get(key, onGet);
             } else {
-                calls.set(key, keys.value(), onSet);
+                calls.set(key, Keys.VALUE, onSet);
             }
         }
         calls.flush();
@@ -112,7 +109,7 @@ final class CallingThread implements Runnable {
     private void finish(Semaphore inFlight, @Nullable Throwable error, @Nullable String reply, boolean set) {
         if (error != null) {
             failure.compareAndSet(null, error);
-        } else if (set ? !"OK".equals(reply) : !keys.value().equals(reply)) {
+        } else if (set ? !"OK".equals(reply) : !Keys.VALUE.equals(reply)) {
             failure.compareAndSet(null, wrong(set ? "SET" : "GET", reply));
         } else {
             answered.incrementAndGet();

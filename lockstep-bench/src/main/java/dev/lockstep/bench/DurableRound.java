@@ -1,9 +1,7 @@
 package dev.lockstep.bench;
 
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Deque;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -20,45 +18,30 @@ final class DurableRound {
     private final WriteMethod method;
     private final int writers;
     private final Histogram latencies = new ConcurrentHistogram(TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS), 3);
-    private final List<Throwable> failures = new ArrayList<>(); // guarded by itself
-    private long nanos;
 
     DurableRound(WriteMethod method, int writers) {
         this.method = method;
         this.writers = writers;
     }
 
-    /** Keeps one write per writer in flight for the given time, and waits for the last one. */
-    DurableRound run(long millis) throws InterruptedException {
+    /**
+     * Keeps one write per writer in flight for the given time, and waits for the last one.
+     *
+     * @return writes per second, and the median and 99th percentile of their latency in microseconds
+     */
+    double[] run(long millis) throws InterruptedException {
         CountDownLatch begun = new CountDownLatch(1);
-        List<Thread> threads = new ArrayList<>();
         long[] end = new long[1];
-        for (int i = 0; i < method.threads(); i++) {
-            int first = i;
-            Thread thread = new Thread(() -> {
-                try {
-                    begun.await();
-                    write(first, end[0]);
-                } catch (Throwable e) {
-                    synchronized (failures) {
-                        failures.add(e);
-                    }
-                }
-            });
-            threads.add(thread);
-            thread.start();
-        }
+        Workers threads = new Workers(method.threads(), first -> {
+            begun.await();
+            write(first, end[0]);
+        });
         long start = System.nanoTime();
         end[0] = start + TimeUnit.MILLISECONDS.toNanos(millis);
         begun.countDown();
-        for (Thread thread : threads) {
-            thread.join();
-        }
-        nanos = System.nanoTime() - start;
-        if (!failures.isEmpty()) {
-            throw new IllegalStateException(method.name() + " failed", failures.get(0));
-        }
-        return this;
+        threads.join(method.name() + " failed");
+        long nanos = System.nanoTime() - start;
+        return new double[] {latencies.getTotalCount() * 1e9 / nanos, micros(50), micros(99)};
     }
 
     /** Runs the writers of one thread. A writer starts its next write when its last one, the oldest in flight, has ended. */
@@ -82,11 +65,6 @@ final class DurableRound {
         for (CompletableFuture<?> last : inFlight) {
             last.get(PATIENCE_SECONDS, TimeUnit.SECONDS);
         }
-    }
-
-    /** Writes per second, and the median and 99th percentile of their latency in microseconds. */
-    double[] figures() {
-        return new double[] {latencies.getTotalCount() * 1e9 / nanos, micros(50), micros(99)};
     }
 
     private double micros(double percentile) {

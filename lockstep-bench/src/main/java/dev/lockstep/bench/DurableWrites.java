@@ -59,7 +59,7 @@ public final class DurableWrites {
                     FIGURES,
                     methods,
                     WriteMethod::name,
-                    method -> new DurableRound(method, writers).run(millis).figures());
+                    method -> new DurableRound(method, writers).run(millis));
         } finally {
             methods.forEach(method -> method.end().run());
         }

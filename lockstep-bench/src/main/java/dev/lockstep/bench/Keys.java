@@ -5,38 +5,37 @@ import java.util.random.RandomGenerator;
 /** The keys of the load, all with the same value of 100 bytes. */
 final class Keys {
 
+    static final String VALUE = "0123456789".repeat(10);
+
     private static final int COUNT = 10_000;
 
-    private final String[] names = new String[COUNT];
-    private final String value = "0123456789".repeat(10);
+    private static final String[] NAMES = new String[COUNT];
 
-    Keys() {
+    static {
         for (int i = 0; i < COUNT; i++) {
-            names[i] = "bench:" + i;
+            NAMES[i] = "bench:" + i;
         }
     }
 
-    void fill(Calls calls) {
-        for (String name : names) {
-            calls.set(name, value);
+    private Keys() {}
+
+    static void fill(Calls calls) {
+        for (String name : NAMES) {
+            calls.set(name, VALUE);
         }
     }
 
-    String any(RandomGenerator random) {
-        return names[random.nextInt(COUNT)];
+    static String any(RandomGenerator random) {
+        return NAMES[random.nextInt(COUNT)];
     }
 
     /** Distinct keys. In a cluster nearly each has its own slot, and they cover all shards. */
-    String[] some(int count, RandomGenerator random) {
+    static String[] some(int count, RandomGenerator random) {
         String[] some = new String[count];
         int first = random.nextInt(COUNT);
         for (int i = 0; i < count; i++) {
-            some[i] = names[(first + i) % COUNT];
+            some[i] = NAMES[(first + i) % COUNT];
         }
         return some;
-    }
-
-    String value() {
-        return value;
     }
 }

@@ -4,7 +4,6 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import java.io.IOException;
 import java.io.PrintStream;
-import java.time.Duration;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -27,7 +26,6 @@ public final class Latency {
     private static final List<Options.Spec> OPTIONS =
             Options.rounds(10, 1_000, 1, new Options.Spec("--rate", "calls per second; 0 for 1,000 and 10,000", 0, 0));
 
-    private final Keys keys = new Keys();
     private final ExecutorService pool = Executors.newFixedThreadPool(THREADS);
     private final Options options;
 
@@ -51,7 +49,7 @@ public final class Latency {
             out.println("GET and SET in turn from " + THREADS + " threads, values of 100 bytes, 10,000 keys; "
                     + deployment.serverVersion() + ", " + servers + "; " + options.rounds() + ".");
             List<Contender> contenders = peers.withLockstep(cache);
-            keys.fill(contenders.get(0).calls().apply(1));
+            Keys.fill(contenders.get(0).calls().apply(1));
             warmUp(contenders);
             int only = options.number("--rate");
             for (int rate : only == 0 ? List.of(1_000, 10_000) : List.of(only)) {
@@ -67,14 +65,13 @@ public final class Latency {
 
     /** Calls at full speed, because at a low rate the JIT compiler would take minutes. This also fills the clients' pools. */
     private void warmUp(List<Contender> contenders) throws InterruptedException, IOException {
-        RoundRunner load = new RoundRunner(keys);
+        RoundRunner load = new RoundRunner(options.number("--millis"));
         LoadShape shape = new LoadShape("the warm-up", THREADS, 1, 1);
-        Duration time = Duration.ofMillis(options.number("--millis"));
         Turns.take(
                 contenders,
                 2 * options.number("--warmups"),
                 0,
-                one -> load.run(one, shape, time).figures());
+                one -> load.run(one, shape).figures());
     }
 
     private double[] round(Contender contender, int rate) throws InterruptedException {
@@ -82,7 +79,7 @@ public final class Latency {
         FixedRate schedule = new FixedRate(rate, count, System::nanoTime, LockSupport::parkNanos);
         Callable<Object> thread = Executors.callable(() -> {
             try (Calls calls = contender.calls().apply(1)) {
-                schedule.work(i -> CallingThread.call(calls, keys, keys.any(ThreadLocalRandom.current()), i % 2 == 1));
+                schedule.work(i -> CallingThread.call(calls, Keys.any(ThreadLocalRandom.current()), i % 2 == 1));
             }
         });
         try {

@@ -13,7 +13,6 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Function;
@@ -121,19 +120,11 @@ public final class NearCacheHits {
     private double round(int threads, Function<String, @Nullable String> get) throws InterruptedException {
         AtomicBoolean stop = new AtomicBoolean();
         LongAdder hits = new LongAdder();
-        CountDownLatch ended = new CountDownLatch(threads);
         long start = System.nanoTime();
-        for (int i = 0; i < threads; i++) {
-            int offset = i * ENTRIES / threads;
-            new Thread(() -> {
-                        hits.add(hit(offset, get, stop));
-                        ended.countDown();
-                    })
-                    .start();
-        }
+        Workers readers = new Workers(threads, number -> hits.add(hit(number * ENTRIES / threads, get, stop)));
         Thread.sleep(options.number("--millis"));
         stop.set(true);
-        ended.await();
+        readers.join("A read failed");
         return hits.sum() * 1e9 / (System.nanoTime() - start);
     }
 

@@ -13,20 +13,21 @@ import org.jspecify.annotations.Nullable;
 final class RoundRunner {
 
     private final OperatingSystemMXBean process = ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class);
-    private final Keys keys;
 
-    RoundRunner(Keys keys) {
-        this.keys = keys;
+    private final int millis;
+
+    RoundRunner(int millis) {
+        this.millis = millis;
     }
 
     /** @throws IllegalStateException if any call failed or got a wrong reply: then there is nothing to compare */
-    RoundResult run(Contender contender, LoadShape shape, Duration time) throws InterruptedException {
+    RoundResult run(Contender contender, LoadShape shape) throws InterruptedException {
         var running = new AtomicBoolean(true);
         var failure = new AtomicReference<@Nullable Throwable>();
         List<CallingThread> workers = new ArrayList<>();
         List<Thread> threads = new ArrayList<>();
         for (int i = 0; i < shape.threads(); i++) {
-            CallingThread worker = new CallingThread(contender, keys, shape, running::get, failure);
+            CallingThread worker = new CallingThread(contender, shape, running::get, failure);
             workers.add(worker);
             threads.add(new Thread(worker, "bench-" + i));
         }
@@ -34,7 +35,7 @@ final class RoundRunner {
         long clientBefore = process.getProcessCpuTime();
         long before = System.nanoTime();
         threads.forEach(Thread::start);
-        Thread.sleep(time.toMillis());
+        Thread.sleep(millis);
         running.set(false);
         for (Thread thread : threads) {
             thread.join();

@@ -2,6 +2,7 @@ package dev.lockstep.bench;
 
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalServer;
 import io.lettuce.core.ReadFrom;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
@@ -9,7 +10,6 @@ import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.masterreplica.MasterReplica;
 import io.lettuce.core.masterreplica.StatefulRedisMasterReplicaConnection;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.List;
 
 /**
@@ -24,15 +24,7 @@ public final class SessionReads {
     private static final List<ResultTable.Column> FIGURES =
             List.of(new ResultTable.Column("ops/s", 0, true), new ResultTable.Column("primary's CPU, µs/op", 2, true));
 
-    private final LocalDeployment redis;
-    private final RoundRunner load;
-    private final Duration time;
-
-    private SessionReads(LocalDeployment redis, RoundRunner load, Duration time) {
-        this.redis = redis;
-        this.load = load;
-        this.time = time;
-    }
+    private SessionReads() {}
 
     public static void main(String... arguments) throws InterruptedException, IOException {
         Options options = Options.parse(SessionReads.class, Options.rounds(9, 1_000, 4), arguments);
@@ -58,9 +50,8 @@ public final class SessionReads {
                     LettuceCalls.contender("Lockstep, session()", cache.session()),
                     LettuceCalls.contender("Lettuce, all from the primary", primary.sync(), primary.async()),
                     LettuceCalls.contender("Lockstep, primary()", cache.primary()));
-            Keys keys = new Keys();
-            keys.fill(contenders.get(0).calls().apply(1));
-            var reads = new SessionReads(redis, new RoundRunner(keys), Duration.ofMillis(options.number("--millis")));
+            Keys.fill(contenders.get(0).calls().apply(1));
+            RoundRunner load = new RoundRunner(options.number("--millis"));
             for (LoadShape shape : LoadShape.ALL) {
                 LoadShape reading = shape.writingEvery(WRITE_EVERY);
                 evidence.compare(
@@ -68,7 +59,7 @@ public final class SessionReads {
                         FIGURES,
                         contenders,
                         Contender::name,
-                        contender -> reads.figures(contender, reading));
+                        contender -> figures(load, contender, reading, redis.primary()));
             }
             evidence.write();
         } finally {
@@ -76,13 +67,11 @@ public final class SessionReads {
         }
     }
 
-    private double[] figures(Contender contender, LoadShape shape) throws InterruptedException {
-        double before = primaryCpuMicros();
-        RoundResult round = load.run(contender, shape, time);
-        return new double[] {round.perSecond(), (primaryCpuMicros() - before) / round.operations()};
-    }
-
-    private double primaryCpuMicros() {
-        return ServerCounters.of(redis.primary()).cpuSeconds() * 1e6;
+    private static double[] figures(RoundRunner load, Contender contender, LoadShape shape, LocalServer primary)
+            throws InterruptedException {
+        double before = ServerCounters.of(primary).cpuSeconds();
+        RoundResult round = load.run(contender, shape);
+        double cpuMicros = (ServerCounters.of(primary).cpuSeconds() - before) * 1e6;
+        return new double[] {round.perSecond(), cpuMicros / round.operations()};
     }
 }

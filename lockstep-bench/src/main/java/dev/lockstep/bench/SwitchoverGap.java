@@ -64,13 +64,7 @@ public final class SwitchoverGap {
     }
 
     private void run(int switchovers) throws InterruptedException {
-        List<Thread> threads = new ArrayList<>();
-        for (int caller = 0; caller < CALLERS; caller++) {
-            String name = caller + ":";
-            Thread thread = new Thread(() -> write(name), "switchover-gap-" + caller);
-            thread.start();
-            threads.add(thread);
-        }
+        Workers callers = new Workers(CALLERS, caller -> write(caller + ":"));
         try {
             for (int i = 1; i <= switchovers; i++) {
                 once(i);
@@ -78,9 +72,7 @@ public final class SwitchoverGap {
         } finally {
             stop = true;
         }
-        for (Thread thread : threads) {
-            thread.join();
-        }
+        callers.join("A caller failed");
         summary();
     }
 

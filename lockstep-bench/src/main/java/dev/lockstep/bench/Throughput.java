@@ -4,7 +4,6 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import java.io.IOException;
 import java.io.PrintStream;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -47,16 +46,14 @@ public final class Throughput {
                     options,
                     out);
             List<Contender> contenders = peers.withLockstep(cache);
-            Keys keys = new Keys();
-            keys.fill(contenders.get(0).calls().apply(1));
-            RoundRunner load = new RoundRunner(keys);
-            Duration time = Duration.ofMillis(options.number("--millis"));
+            Keys.fill(contenders.get(0).calls().apply(1));
+            RoundRunner load = new RoundRunner(options.number("--millis"));
             // Warm up under the busiest load: with a single caller, the JIT compiler would take minutes.
             Turns.take(
                     contenders,
                     options.number("--warmups"),
                     0,
-                    contender -> load.run(contender, LoadShape.BUSIEST, time).figures());
+                    contender -> load.run(contender, LoadShape.BUSIEST).figures());
             List<Contender> withBatches = new ArrayList<>(contenders);
             withBatches.add(1, new Contender("Lockstep, a batch", window -> new BatchCalls(cache.primary(), window)));
             for (LoadShape shape : LoadShape.on(servers, options.number("--shape"))) {
@@ -65,7 +62,7 @@ public final class Throughput {
                         FIGURES,
                         shape.window() > 1 ? withBatches : contenders,
                         Contender::name,
-                        contender -> load.run(contender, shape, time).figures());
+                        contender -> load.run(contender, shape).figures());
             }
             evidence.write();
             return evidence;

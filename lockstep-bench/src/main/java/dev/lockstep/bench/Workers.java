@@ -1,0 +1,45 @@
+package dev.lockstep.bench;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+
+/** The threads of one round. They start at once. */
+final class Workers {
+
+    /** What one thread does. The first has the number 0. */
+    interface Work {
+        void run(int number) throws Exception;
+    }
+
+    private final List<Thread> threads = new ArrayList<>();
+    private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
+
+    Workers(int count, Work work) {
+        for (int i = 0; i < count; i++) {
+            int number = i;
+            threads.add(new Thread(() -> run(work, number), "bench-" + number));
+        }
+        threads.forEach(Thread::start);
+    }
+
+    private void run(Work work, int number) {
+        try {
+            work.run(number);
+        } catch (Throwable e) {
+            failure.compareAndSet(null, e);
+        }
+    }
+
+    /** @throws IllegalStateException with this message if any thread failed: then there is nothing to compare */
+    void join(String message) throws InterruptedException {
+        for (Thread thread : threads) {
+            thread.join();
+        }
+        Throwable why = failure.get();
+        if (why != null) {
+            throw new IllegalStateException(message, why);
+        }
+    }
+}
