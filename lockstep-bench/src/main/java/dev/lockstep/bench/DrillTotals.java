@@ -63,11 +63,8 @@ public final class DrillTotals {
 
     private void clients() {
         Map<String, List<JsonNode>> clients = subjects("clients", "violations");
-        row("Calls", clients, client -> client.required("calls").asLong());
-        row(
-                "Calls that failed",
-                clients,
-                client -> client.required("callsFailed").asLong());
+        row("Calls", clients, "calls");
+        row("Calls that failed", clients, "callsFailed");
         row(
                 "Durable writes that were not confirmed in time",
                 clients,
@@ -76,21 +73,12 @@ public final class DrillTotals {
 
     private void caches() {
         Map<String, List<JsonNode>> caches = subjects("caches", "disagreements");
-        row("Reads", caches, cache -> cache.required("reads").asLong());
-        row(
-                "Reads that a replica of the database answered",
-                caches,
-                cache -> cache.required("readsFromReplica").asLong());
-        row(
-                "Old values among them that are excused",
-                caches,
-                cache -> cache.required("oldReadsExcused").asLong());
-        row(
-                "Reads from a near cache",
-                caches,
-                cache -> cache.required("nearHits").asLong());
-        row("Refreshes", caches, cache -> cache.required("refreshes").asLong());
-        row("Commits", caches, cache -> cache.required("commits").asLong());
+        row("Reads", caches, "reads");
+        row("Reads that a replica of the database answered", caches, "readsFromReplica");
+        row("Old values among them that are excused", caches, "oldReadsExcused");
+        row("Reads from a near cache", caches, "nearHits");
+        row("Refreshes", caches, "refreshes");
+        row("Commits", caches, "commits");
         row(
                 "Hit rate outside faults, % (median)",
                 caches.values().stream().map(DrillTotals::hitRate).toList());
@@ -120,10 +108,7 @@ public final class DrillTotals {
         row(
                 "Later than without a cache after a fault that came alone, ms (most)",
                 ours.keySet().stream().map(cache -> latest(faults, cache)).toList());
-        row(
-                "Transactions refused after the 2 s",
-                ours,
-                cache -> cache.required("transactionsRefused").asLong());
+        row("Transactions refused after the 2 s", ours, "transactionsRefused");
     }
 
     /** {@link Long#MAX_VALUE} if the drill ended first. */
@@ -203,6 +188,10 @@ public final class DrillTotals {
         text.append('\n');
         row(firstTitle, columns);
         text.append("\n|").append("---|".repeat(1 + columns.size()));
+    }
+
+    private void row(String name, Map<String, List<JsonNode>> subjects, String field) {
+        row(name, subjects, subject -> subject.required(field).asLong());
     }
 
     private void row(String name, Map<String, List<JsonNode>> subjects, ToLongFunction<JsonNode> figure) {

@@ -71,49 +71,36 @@ final class Results {
         Files.createDirectories(folder);
         Path json = folder.resolve(name + ".json");
         Path svg = folder.resolve(name + ".svg");
-        Files.writeString(
-                json,
-                JsonMapper.builder()
-                                .enable(SerializationFeature.INDENT_OUTPUT)
-                                .build()
-                                .writeValueAsString(json())
-                        + "\n");
+        JsonMapper mapper =
+                JsonMapper.builder().enable(SerializationFeature.INDENT_OUTPUT).build();
+        List<Load> loads = tables.stream().map(Load::of).toList();
+        Files.writeString(json, mapper.writeValueAsString(new Json(options.command(), setting, loads)) + "\n");
         Files.writeString(svg, new BarPicture(setting, tables).toString());
         System.err.println("Written to " + json + " and " + svg);
     }
 
-    private Map<String, Object> json() {
-        Map<String, Object> all = new LinkedHashMap<>();
-        all.put("command", options.command());
-        all.put("setting", setting);
-        all.put("loads", tables.stream().map(Results::json).toList());
-        return all;
+    /** The content of the JSON file. */
+    record Json(String command, String setting, List<Load> loads) {}
+
+    record Load(String load, List<String> figures, List<Rounds> contenders) {
+
+        static Load of(ResultTable table) {
+            List<Rounds> contenders = new ArrayList<>();
+            table.rounds()
+                    .forEach((name, rounds) -> contenders.add(new Rounds(
+                            name, rounds.stream().map(Results::rounded).toList())));
+            return new Load(
+                    table.load(),
+                    table.columns().stream().map(ResultTable.Column::name).toList(),
+                    contenders);
+        }
     }
 
-    private static Map<String, Object> json(ResultTable table) {
-        Map<String, Object> one = new LinkedHashMap<>();
-        one.put("load", table.load());
-        one.put(
-                "figures",
-                table.columns().stream().map(ResultTable.Column::name).toList());
-        one.put(
-                "contenders",
-                table.rounds().entrySet().stream()
-                        .map(contender -> json(contender.getKey(), contender.getValue()))
-                        .toList());
-        return one;
-    }
+    record Rounds(String name, List<double[]> rounds) {}
 
-    private static Map<String, Object> json(String contender, List<double[]> rounds) {
-        Map<String, Object> one = new LinkedHashMap<>();
-        one.put("name", contender);
-        one.put(
-                "rounds",
-                rounds.stream()
-                        .map(round -> Arrays.stream(round)
-                                .map(figure -> Math.round(figure * 100) / 100.0)
-                                .toArray())
-                        .toList());
-        return one;
+    private static double[] rounded(double[] figures) {
+        return Arrays.stream(figures)
+                .map(figure -> Math.round(figure * 100) / 100.0)
+                .toArray();
     }
 }
