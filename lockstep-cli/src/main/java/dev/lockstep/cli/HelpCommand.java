@@ -2,7 +2,6 @@ package dev.lockstep.cli;
 
 import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.ExitCode;
-import dev.lockstep.cli.shared.VersionProvider;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -15,12 +14,7 @@ import picocli.CommandLine.Spec;
 import picocli.CommandLine.UnmatchedArgumentException;
 
 /** {@code lockstep help}: the same as {@code --help}. */
-@Command(
-        name = "help",
-        versionProvider = VersionProvider.class,
-        sortOptions = false,
-        abbreviateSynopsis = true,
-        description = "Prints the help of a command, or the list of all commands.")
+@Command(name = "help", description = "Prints the help of a command, or the list of all commands.")
 final class HelpCommand implements Callable<Integer> {
 
     @Parameters(arity = "0..1", paramLabel = "COMMAND", description = "Such as status.")

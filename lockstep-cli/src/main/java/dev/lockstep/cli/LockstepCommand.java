@@ -13,7 +13,6 @@ import dev.lockstep.cli.operate.WatchCommand;
 import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
-import dev.lockstep.cli.shared.VersionProvider;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -34,8 +33,6 @@ import picocli.CommandLine.Mixin;
             DrillCommand.class,
             HelpCommand.class
         },
-        versionProvider = VersionProvider.class,
-        sortOptions = false,
         description =
                 "Starts, watches, copies and compares Redis and Valkey deployments, and tests clients while servers"
                         + " die.",

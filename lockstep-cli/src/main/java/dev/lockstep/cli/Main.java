@@ -42,6 +42,7 @@ public final class Main {
                 .setExecutionExceptionHandler(failures)
                 .setExitCodeExceptionMapper(failures);
         commandLine.setUsageHelpLongOptionsMaxWidth(32);
+        commandLine.getCommandSpec().usageMessage().abbreviateSynopsis(false); // the root has few options
         return commandLine;
     }
 }

@@ -8,7 +8,6 @@ import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
 import dev.lockstep.cli.shared.TypedDuration;
 import dev.lockstep.cli.shared.TypedSize;
-import dev.lockstep.cli.shared.VersionProvider;
 import dev.lockstep.sync.Backup;
 import dev.lockstep.sync.BackupListener;
 import dev.lockstep.sync.BackupState;
@@ -29,9 +28,6 @@ import picocli.CommandLine.Option;
 /** {@code lockstep backup}: keeps a snapshot of each shard and every later write in a folder. */
 @Command(
         name = "backup",
-        versionProvider = VersionProvider.class,
-        sortOptions = false,
-        abbreviateSynopsis = true,
         description = {
             "Keeps a snapshot of each shard and every later write in a folder, until you press Ctrl-C.",
             "restore brings back a moment of it. It reads from replicas where it can, and writes nothing to the"

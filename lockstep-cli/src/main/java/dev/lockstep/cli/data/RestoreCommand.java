@@ -5,7 +5,6 @@ import dev.lockstep.cli.shared.DeploymentConverter;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
-import dev.lockstep.cli.shared.VersionProvider;
 import dev.lockstep.sync.BackupListing;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Load;
@@ -26,9 +25,6 @@ import picocli.CommandLine.Parameters;
 /** {@code lockstep restore}: brings one moment of a backup back. */
 @Command(
         name = "restore",
-        versionProvider = VersionProvider.class,
-        sortOptions = false,
-        abbreviateSynopsis = true,
         description = {
             "Restores one moment of a backup into a deployment, or into the folders of servers.",
             "The target may be of another kind than the source, and have another number of shards. All files are checked"

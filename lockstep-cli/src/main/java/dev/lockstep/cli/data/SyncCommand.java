@@ -8,7 +8,6 @@ import dev.lockstep.cli.shared.Screen;
 import dev.lockstep.cli.shared.StopSignal;
 import dev.lockstep.cli.shared.TypedDuration;
 import dev.lockstep.cli.shared.TypedSize;
-import dev.lockstep.cli.shared.VersionProvider;
 import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Load;
@@ -38,9 +37,6 @@ import picocli.CommandLine.Option;
 /** {@code lockstep sync}: keeps a second deployment equal to a first. */
 @Command(
         name = "sync",
-        versionProvider = VersionProvider.class,
-        sortOptions = false,
-        abbreviateSynopsis = true,
         description = {
             "Copies one deployment to another, and then every change, until you press Ctrl-C.",
             "The two may be of different kinds, such as a single server and a Redis Cluster. Keys that only the target"

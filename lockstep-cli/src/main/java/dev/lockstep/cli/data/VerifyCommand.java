@@ -5,7 +5,6 @@ import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
 import dev.lockstep.cli.shared.TypedDuration;
-import dev.lockstep.cli.shared.VersionProvider;
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.FileCheck;
 import dev.lockstep.sync.FolderCheck;
@@ -28,10 +27,7 @@ import picocli.CommandLine.Parameters;
 /** {@code lockstep verify}: whether two deployments hold the same keys, or a backup is sound. */
 @Command(
         name = "verify",
-        versionProvider = VersionProvider.class,
         modelTransformer = DeploymentPair.NotRequired.class,
-        sortOptions = false,
-        abbreviateSynopsis = true,
         description = {
             "Compares two deployments, and names every key that differs. Or checks a backup.",
             "The two may be of different kinds, such as a single server and a Redis Cluster. It compares in both"

@@ -4,7 +4,6 @@ import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
-import dev.lockstep.cli.shared.VersionProvider;
 import dev.lockstep.drill.Campaign;
 import dev.lockstep.drill.CopyDrill;
 import dev.lockstep.drill.CopyReport;
@@ -30,9 +29,6 @@ import picocli.CommandLine.Option;
 /** {@code lockstep drill}: faults on real servers under load, and a verdict. */
 @Command(
         name = "drill",
-        versionProvider = VersionProvider.class,
-        sortOptions = false,
-        abbreviateSynopsis = true,
         description = {
             "Starts servers, kills some of them under load, and checks whether Lockstep kept its"
                     + " promises. Plain Lettuce runs on the same servers as a control.",

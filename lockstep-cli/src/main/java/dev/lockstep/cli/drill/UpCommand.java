@@ -4,7 +4,6 @@ import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
-import dev.lockstep.cli.shared.VersionProvider;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalRedisException;
@@ -21,9 +20,6 @@ import picocli.CommandLine.Parameters;
 /** {@code lockstep up}: real servers on this machine, for as long as the command runs. */
 @Command(
         name = "up",
-        versionProvider = VersionProvider.class,
-        sortOptions = false,
-        abbreviateSynopsis = true,
         description = {
             "Starts real Redis servers on 127.0.0.1 until you press Ctrl-C.",
             "The first line that it prints is their URI. When the command ends, for whatever reason, the servers stop"

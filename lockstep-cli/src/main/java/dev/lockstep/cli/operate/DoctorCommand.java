@@ -6,7 +6,6 @@ import dev.lockstep.cli.shared.DeploymentConverter;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
-import dev.lockstep.cli.shared.VersionProvider;
 import dev.lockstep.doctor.Acceptance;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Doctor;
@@ -28,9 +27,6 @@ import picocli.CommandLine.Parameters;
 /** {@code lockstep doctor}: finds in advance what would lose data or make a failover fail. */
 @Command(
         name = "doctor",
-        versionProvider = VersionProvider.class,
-        sortOptions = false,
-        abbreviateSynopsis = true,
         description = {
             "Looks for what will lose data, serve old data, or keep a failover from succeeding.",
             "It reads only, and takes a few seconds. Each finding says what was seen, why it matters,"

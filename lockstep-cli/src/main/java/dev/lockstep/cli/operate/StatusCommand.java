@@ -7,7 +7,6 @@ import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.Screen;
 import dev.lockstep.cli.shared.StopSignal;
 import dev.lockstep.cli.shared.TypedDuration;
-import dev.lockstep.cli.shared.VersionProvider;
 import dev.lockstep.doctor.Observation;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.doctor.Snapshot;
@@ -25,9 +24,6 @@ import picocli.CommandLine.Parameters;
 /** {@code lockstep status}: shows the primaries, their slots, and the lag of each replica. */
 @Command(
         name = "status",
-        versionProvider = VersionProvider.class,
-        sortOptions = false,
-        abbreviateSynopsis = true,
         description = {
             "Shows the primaries, how far behind each replica is, what the sentinels say, and what is wrong.",
             "For a Redis Cluster it also shows which slots each primary has."

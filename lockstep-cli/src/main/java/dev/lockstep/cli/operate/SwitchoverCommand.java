@@ -6,7 +6,6 @@ import dev.lockstep.cli.shared.DeploymentConverter;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
-import dev.lockstep.cli.shared.VersionProvider;
 import dev.lockstep.doctor.Observation;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
@@ -26,9 +25,6 @@ import picocli.CommandLine.TypeConversionException;
 /** {@code lockstep switchover}: makes a replica the primary, without losing a write. */
 @Command(
         name = "switchover",
-        versionProvider = VersionProvider.class,
-        sortOptions = false,
-        abbreviateSynopsis = true,
         description = {
             "Makes a replica the primary without losing an acknowledged write.",
             "Use it before maintenance, for example. If it cannot be sure that no write gets lost, it refuses and says"

@@ -7,7 +7,6 @@ import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
 import dev.lockstep.cli.shared.TokenOption;
 import dev.lockstep.cli.shared.TypedDuration;
-import dev.lockstep.cli.shared.VersionProvider;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.TypedPath;
 import dev.lockstep.watch.Access;
@@ -28,9 +27,6 @@ import picocli.CommandLine.Parameters;
 /** {@code lockstep watch}: follows deployments, copies and backups, and serves a page, metrics and alarms. */
 @Command(
         name = "watch",
-        versionProvider = VersionProvider.class,
-        sortOptions = false,
-        abbreviateSynopsis = true,
         description = {
             "Follows deployments, running copies and backups until you press Ctrl-C, and serves a page, /metrics for Prometheus,"
                     + " /healthz and JSON.",

@@ -3,13 +3,18 @@ package dev.lockstep.cli.shared;
 import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** The options that every command has. {@code -h} means help, not the host as in redis-cli: the URI names the host. */
+/**
+ * The options that every command has, and the form of its help. {@code -h} means help, not the host as in redis-cli: the URI names the
+ * host.
+ */
+@Command(versionProvider = VersionProvider.class, sortOptions = false, abbreviateSynopsis = true)
 public final class CommonOptions {
 
     @Option(

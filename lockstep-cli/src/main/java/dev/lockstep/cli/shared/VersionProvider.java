@@ -3,7 +3,7 @@ package dev.lockstep.cli.shared;
 import picocli.CommandLine.IVersionProvider;
 
 /** What {@code --version} prints. */
-public final class VersionProvider implements IVersionProvider {
+final class VersionProvider implements IVersionProvider {
 
     @Override
     public String[] getVersion() {
