@@ -1,13 +1,19 @@
 package dev.lockstep.cli;
 
+import dev.lockstep.cli.shared.DeploymentConverter;
 import dev.lockstep.cli.shared.FailureHandler;
 import dev.lockstep.cli.shared.Output;
-import dev.lockstep.cli.shared.PathConverter;
+import dev.lockstep.cli.shared.ParsingConverter;
+import dev.lockstep.cli.shared.TypedDuration;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.TypedPath;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import picocli.CommandLine;
 import picocli.CommandLine.Help.Ansi;
 
@@ -32,7 +38,10 @@ public final class Main {
     public static CommandLine commandLine() {
         FailureHandler failures = new FailureHandler();
         CommandLine commandLine = new CommandLine(new LockstepCommand())
-                .registerConverter(Path.class, new PathConverter())
+                .registerConverter(Path.class, new ParsingConverter<>(TypedPath::of))
+                .registerConverter(NodeAddress.class, new ParsingConverter<>(NodeAddress::parse))
+                .registerConverter(Deployment.class, new DeploymentConverter())
+                .registerConverter(Duration.class, new TypedDuration())
                 .setCommandName(Output.commandName())
                 .setColorScheme(CommandLine.Help.defaultColorScheme(Ansi.OFF))
                 .setUsageHelpWidth(80)

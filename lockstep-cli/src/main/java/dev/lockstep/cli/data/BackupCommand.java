@@ -6,7 +6,6 @@ import dev.lockstep.cli.shared.DeploymentConverter;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
-import dev.lockstep.cli.shared.TypedDuration;
 import dev.lockstep.cli.shared.TypedSize;
 import dev.lockstep.sync.Backup;
 import dev.lockstep.sync.BackupListener;
@@ -71,7 +70,6 @@ public final class BackupCommand implements Callable<Integer> {
             names = "--every",
             paramLabel = "TIME",
             description = "How often each shard gets a new snapshot. Default: 24h.",
-            converter = TypedDuration.class,
             order = 3)
     private Duration every = Duration.ofHours(24);
 
@@ -80,7 +78,6 @@ public final class BackupCommand implements Callable<Integer> {
             paramLabel = "TIME",
             description =
                     "How long moments are kept, such as 30d. The two latest runs always stay. Default: as before in this folder; 7d in a new one.",
-            converter = TypedDuration.class,
             order = 4)
     private Duration keep = Duration.ofDays(7);
 
@@ -95,7 +92,6 @@ public final class BackupCommand implements Callable<Integer> {
             names = "--moment-every",
             paramLabel = "TIME",
             description = "How often to pause the source's writes briefly for an exact moment. Default: never.",
-            converter = TypedDuration.class,
             order = 5)
     private @Nullable Duration momentEvery;
 
@@ -124,7 +120,6 @@ public final class BackupCommand implements Callable<Integer> {
             names = "--upload-lag",
             paramLabel = "TIME",
             description = "By how much the copy of --after may be behind, 1m at least. Default: 1h.",
-            converter = TypedDuration.class,
             order = 9)
     private Duration uploadLag = Duration.ofHours(1);
 

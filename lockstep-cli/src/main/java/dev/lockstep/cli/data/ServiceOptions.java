@@ -1,7 +1,6 @@
 package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.TokenOption;
-import dev.lockstep.cli.shared.TypedDuration;
 import dev.lockstep.watch.Access;
 import java.time.Duration;
 import java.util.Optional;
@@ -17,7 +16,6 @@ final class ServiceOptions {
             names = "--interval",
             paramLabel = "TIME",
             description = "How often to print the progress. Default: 1s, and 1m with --log.",
-            converter = TypedDuration.class,
             order = 31)
     private @Nullable Duration interval;
 
@@ -44,7 +42,6 @@ final class ServiceOptions {
             paramLabel = "TIME",
             description =
                     "Compare the two once the copy is live, and again this long after each comparison, such as 6h.",
-            converter = TypedDuration.class,
             order = 42)
     private @Nullable Duration verifyEvery;
 

@@ -1,8 +1,9 @@
 package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.DeploymentConverter;
-import dev.lockstep.cli.shared.PathConverter;
+import dev.lockstep.cli.shared.ParsingConverter;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.TypedPath;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -46,7 +47,7 @@ record SourceArgument(@Nullable Deployment deployment, List<Path> files) {
             if (path.isEmpty()) {
                 throw new TypeConversionException("a path is empty; expected one such as file:dump.rdb");
             }
-            return new PathConverter().convert(path);
+            return new ParsingConverter<>(TypedPath::of).convert(path);
         }
     }
 }

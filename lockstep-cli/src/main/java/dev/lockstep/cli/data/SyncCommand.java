@@ -6,7 +6,6 @@ import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.Screen;
 import dev.lockstep.cli.shared.StopSignal;
-import dev.lockstep.cli.shared.TypedDuration;
 import dev.lockstep.cli.shared.TypedSize;
 import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.Existing;
@@ -213,7 +212,6 @@ public final class SyncCommand implements Callable<Integer> {
             names = "--hold",
             paramLabel = "TIME",
             description = "How much longer the source accepts no writes after --cut-over, at least 10s. Default: 60s.",
-            converter = TypedDuration.class,
             order = 24)
     private Duration hold = Duration.ofMinutes(1);
 

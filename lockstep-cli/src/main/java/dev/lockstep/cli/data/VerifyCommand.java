@@ -4,7 +4,6 @@ import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
-import dev.lockstep.cli.shared.TypedDuration;
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.FileCheck;
 import dev.lockstep.sync.FolderCheck;
@@ -87,7 +86,6 @@ public final class VerifyCommand implements Callable<Integer> {
             description =
                     "With the FOLDER of a backup, for a monitor: exit with 0 if its latest moment can be restored and is not older than this,"
                             + " whatever gaps lie before. Else with 3.",
-            converter = TypedDuration.class,
             order = 2)
     private @Nullable Duration maxAge;
 
@@ -110,7 +108,6 @@ public final class VerifyCommand implements Callable<Integer> {
             description =
                     "How long a key may take until both sides agree on it. Give 5 times as long as the target may lag."
                             + " Default: 10s.",
-            converter = TypedDuration.class,
             order = 7)
     private @Nullable Duration patience;
 

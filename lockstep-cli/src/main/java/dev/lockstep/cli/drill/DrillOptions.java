@@ -1,6 +1,5 @@
 package dev.lockstep.cli.drill;
 
-import dev.lockstep.cli.shared.TypedDuration;
 import dev.lockstep.drill.CopyDrillSettings;
 import dev.lockstep.drill.CopyFault;
 import dev.lockstep.drill.DatabaseDrillSettings;
@@ -102,7 +101,6 @@ final class DrillOptions {
                     "How long to make calls, 5s to 1h; default 60s if faults are drawn. With --workload sync about how"
                             + " long the faults go on, one every ten seconds; default 40s. With --workload database 10s to 1h;"
                             + " default 30s.",
-            converter = TypedDuration.class,
             order = 2)
     private @Nullable Duration duration;
 
@@ -133,12 +131,7 @@ final class DrillOptions {
     @Option(names = "--threads", paramLabel = "N", description = "Threads per client.", order = 6)
     private @Nullable Integer threads;
 
-    @Option(
-            names = "--timeout",
-            paramLabel = "TIME",
-            description = "How long one call may take.",
-            converter = TypedDuration.class,
-            order = 7)
+    @Option(names = "--timeout", paramLabel = "TIME", description = "How long one call may take.", order = 7)
     private @Nullable Duration timeout;
 
     @Option(

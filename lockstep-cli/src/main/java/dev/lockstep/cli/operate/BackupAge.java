@@ -1,6 +1,5 @@
 package dev.lockstep.cli.operate;
 
-import dev.lockstep.cli.shared.TypedDuration;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.sync.BackupListing;
 import dev.lockstep.sync.BackupState;
@@ -17,7 +16,6 @@ final class BackupAge {
             names = "--backup-age",
             paramLabel = "TIME",
             description = "How old the last sound moment of a --backup may be. Default: 10m.",
-            converter = TypedDuration.class,
             order = 6)
     private Duration maxAge = Duration.ofMinutes(10);
 

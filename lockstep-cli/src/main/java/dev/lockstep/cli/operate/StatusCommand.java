@@ -1,7 +1,6 @@
 package dev.lockstep.cli.operate;
 
 import dev.lockstep.cli.shared.CommonOptions;
-import dev.lockstep.cli.shared.DeploymentConverter;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.Screen;
@@ -52,10 +51,7 @@ import picocli.CommandLine.Parameters;
         })
 public final class StatusCommand implements Callable<Integer> {
 
-    @Parameters(
-            paramLabel = "URI",
-            description = "The deployment, best in quotes.",
-            converter = DeploymentConverter.class)
+    @Parameters(paramLabel = "URI", description = "The deployment, best in quotes.")
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private Deployment deployment;
 

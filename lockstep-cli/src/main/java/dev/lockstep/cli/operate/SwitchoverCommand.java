@@ -2,7 +2,6 @@ package dev.lockstep.cli.operate;
 
 import dev.lockstep.cli.shared.CommandRefusedException;
 import dev.lockstep.cli.shared.CommonOptions;
-import dev.lockstep.cli.shared.DeploymentConverter;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
@@ -16,11 +15,9 @@ import dev.lockstep.topology.TopologyWatcher;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.TypeConversionException;
 
 /** {@code lockstep switchover}: makes a replica the primary, without losing a write. */
 @Command(
@@ -47,10 +44,7 @@ import picocli.CommandLine.TypeConversionException;
         })
 public final class SwitchoverCommand implements Callable<Integer> {
 
-    @Parameters(
-            paramLabel = "URI",
-            description = "The deployment, best in quotes.",
-            converter = DeploymentConverter.class)
+    @Parameters(paramLabel = "URI", description = "The deployment, best in quotes.")
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private Deployment deployment;
 
@@ -58,7 +52,6 @@ public final class SwitchoverCommand implements Callable<Integer> {
             names = "--to",
             paramLabel = "HOST:PORT",
             description = "The replica that becomes the primary. Default: the sentinels choose.",
-            converter = AddressConverter.class,
             order = 1)
     private @Nullable NodeAddress to;
 
@@ -114,17 +107,5 @@ public final class SwitchoverCommand implements Callable<Integer> {
     /** The command's own refusal, worded like those of {@link Switchover}. */
     private static CommandRefusedException refusal(String reason) {
         return new CommandRefusedException("The switchover was refused: " + reason + ". Nothing was changed");
-    }
-
-    /** Reads the address of a server. */
-    static final class AddressConverter implements ITypeConverter<NodeAddress> {
-        @Override
-        public NodeAddress convert(String text) {
-            try {
-                return NodeAddress.parse(text);
-            } catch (IllegalArgumentException e) {
-                throw new TypeConversionException(e.getMessage());
-            }
-        }
     }
 }

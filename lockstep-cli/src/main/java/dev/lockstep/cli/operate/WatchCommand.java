@@ -6,7 +6,6 @@ import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
 import dev.lockstep.cli.shared.TokenOption;
-import dev.lockstep.cli.shared.TypedDuration;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.TypedPath;
 import dev.lockstep.watch.Access;
@@ -56,7 +55,6 @@ public final class WatchCommand implements Callable<Integer> {
             names = "--copy-lag",
             paramLabel = "TIME",
             description = "From which lag on a copy counts as behind. Default: 10s.",
-            converter = TypedDuration.class,
             order = 2)
     private @Nullable Duration copyLag;
 
@@ -64,7 +62,6 @@ public final class WatchCommand implements Callable<Integer> {
             names = "--replica-lag",
             paramLabel = "TIME",
             description = "From which lag on a replica counts as lagging. Default: 10s.",
-            converter = TypedDuration.class,
             order = 3)
     private @Nullable Duration replicaLag;
 

@@ -4,7 +4,6 @@ import dev.lockstep.topology.Deployment;
 import java.util.HashMap;
 import java.util.Map;
 import picocli.CommandLine.ITypeConverter;
-import picocli.CommandLine.TypeConversionException;
 
 /** Reads a deployment URI. It throws picocli's own exception, because for any other picocli prints the URI with its password. */
 public final class DeploymentConverter implements ITypeConverter<Deployment> {
@@ -17,11 +16,7 @@ public final class DeploymentConverter implements ITypeConverter<Deployment> {
     }
 
     private static Deployment read(String uri, Map<String, String> environment) {
-        try {
-            return Deployment.parse(uri, environment);
-        } catch (IllegalArgumentException e) {
-            throw new TypeConversionException(e.getMessage());
-        }
+        return new ParsingConverter<>(text -> Deployment.parse(text, environment)).convert(uri);
     }
 
     /**

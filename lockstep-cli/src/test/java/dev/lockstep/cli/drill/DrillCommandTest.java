@@ -6,25 +6,19 @@ import static dev.lockstep.drill.Verdict.Kind.VALID;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import dev.lockstep.cli.Main;
 import dev.lockstep.cli.shared.ExitCode;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
-import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 
 class DrillCommandTest {
 
-    /** Something with a drill's options. */
-    @Command
-    private static final class Anything {
-        @Mixin
-        private final DrillOptions options = new DrillOptions();
-    }
-
     private static String command(String line) {
-        String[] args = line.isEmpty() ? new String[0] : line.split(" ");
-        DrillOptions options = CommandLine.populateCommand(new Anything(), args).options;
+        CommandLine lockstep = Main.commandLine();
+        lockstep.parseArgs(("drill " + line).strip().split(" ", -1));
+        DrillOptions options = (DrillOptions)
+                lockstep.getSubcommands().get("drill").getMixins().get("options");
         return switch (options.workload()) {
             case CLIENT -> options.settings(false).command();
             case SYNC -> options.copySettings().command();
