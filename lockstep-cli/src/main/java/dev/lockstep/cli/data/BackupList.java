@@ -7,6 +7,7 @@ import dev.lockstep.cli.shared.TypedSize;
 import dev.lockstep.sync.BackupListing;
 import dev.lockstep.sync.BackupState;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
@@ -17,20 +18,20 @@ record BackupList(
         String deployment,
         @Nullable Long keepSeconds,
         List<Period> periods,
-        List<FolderFacts.Gap> gaps,
-        List<FolderFacts.Moment> moments,
+        List<BackupState.Gap> gaps,
+        List<BackupState.Moment> moments,
         List<Incident> incidents,
         List<String> damage) {
 
     record Period(
-            String from,
-            String to,
+            Instant from,
+            Instant to,
             @Nullable Long firstKeys,
             @Nullable Long lastKeys,
             long bytes) {}
 
     record Incident(
-            String time,
+            Instant time,
             String what,
             String moment,
             @Nullable Long keys,
@@ -44,21 +45,17 @@ record BackupList(
                 listing.keep().map(Duration::toSeconds).orElse(null),
                 listing.periods().stream()
                         .map(one -> new Period(
-                                one.from().toString(),
-                                one.to().toString(),
+                                one.from(),
+                                one.to(),
                                 nullIfUnknown(one.firstKeys()),
                                 nullIfUnknown(one.lastKeys()),
                                 one.bytes()))
                         .toList(),
-                state.gaps().stream().map(FolderFacts.Gap::of).toList(),
-                state.moments().stream().map(FolderFacts.Moment::of).toList(),
+                state.gaps(),
+                state.moments(),
                 listing.incidents().stream()
                         .map(one -> new Incident(
-                                one.time().toString(),
-                                one.what(),
-                                one.moment(),
-                                nullIfUnknown(one.keys()),
-                                one.pinned()))
+                                one.time(), one.what(), one.moment(), nullIfUnknown(one.keys()), one.pinned()))
                         .toList(),
                 state.damage());
     }
@@ -85,8 +82,8 @@ record BackupList(
                     .findFirst()
                     .orElse("");
             table.row(
-                    period.from,
-                    period.to,
+                    period.from.toString(),
+                    period.to.toString(),
                     text(period.firstKeys),
                     text(period.lastKeys),
                     TypedSize.text(period.bytes),

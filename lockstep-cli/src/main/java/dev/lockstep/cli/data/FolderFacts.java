@@ -22,24 +22,12 @@ record FolderFacts(
         long commands,
         @Nullable String oldest,
         @Nullable String latest,
-        List<Moment> moments,
-        List<Gap> gaps,
+        List<BackupState.Moment> moments,
+        List<BackupState.Gap> gaps,
         List<String> damage,
         List<String> warnings,
         @Nullable VerifyFacts deep,
         @Nullable Age maxAge) {
-
-    record Moment(String name, String time) {
-        static Moment of(BackupState.Moment moment) {
-            return new Moment(moment.name(), moment.time().toString());
-        }
-    }
-
-    record Gap(String from, String to, String why) {
-        static Gap of(BackupState.Gap gap) {
-            return new Gap(gap.from().toString(), gap.to().toString(), gap.why());
-        }
-    }
 
     /** The answer to {@code --max-age}. */
     record Age(boolean ok, @Nullable String restores, String why) {
@@ -71,14 +59,8 @@ record FolderFacts(
                 check.commands(),
                 backup.flatMap(BackupState::oldest).map(Instant::toString).orElse(null),
                 backup.flatMap(BackupState::latest).map(Instant::toString).orElse(null),
-                backup.stream()
-                        .flatMap(state -> state.moments().stream())
-                        .map(Moment::of)
-                        .toList(),
-                backup.stream()
-                        .flatMap(state -> state.gaps().stream())
-                        .map(Gap::of)
-                        .toList(),
+                backup.map(BackupState::moments).orElse(List.of()),
+                backup.map(BackupState::gaps).orElse(List.of()),
                 check.damage(),
                 check.warnings(),
                 deep,
@@ -97,8 +79,8 @@ record FolderFacts(
         if (latest != null) {
             output.line("  moments: from " + oldest + " to " + latest);
         }
-        gaps.forEach(gap -> output.line("  gap: from " + gap.from + " to " + gap.to + ", because " + gap.why));
-        moments.forEach(moment -> output.line("  exact moment: " + moment.name + ", " + moment.time));
+        gaps.forEach(gap -> output.line("  gap: from " + gap.from() + " to " + gap.to() + ", because " + gap.why()));
+        moments.forEach(moment -> output.line("  exact moment: " + moment.name() + ", " + moment.time()));
         if (maxAge != null) {
             output.line((maxAge.ok ? "OK: " : "FAILED: ") + maxAge.why);
         }

@@ -9,7 +9,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Prints a comparison's progress on stderr: one line that is rewritten on a terminal, and one line per second elsewhere. */
 final class VerifyProgressLine implements VerifyListener, AutoCloseable {
-    private static final String REWRITE = "\r\033[K";
     private static final long MILLIS = 1_000;
 
     private final Output output;
@@ -32,8 +31,7 @@ final class VerifyProgressLine implements VerifyListener, AutoCloseable {
             phaseStart = now.elapsed();
         }
         if (terminal) {
-            output.err().print(REWRITE + text(now, now.elapsed().minus(phaseStart)));
-            output.err().flush();
+            output.rewriteProgress(text(now, now.elapsed().minus(phaseStart)));
             shown = true;
         } else if (now.elapsed().toSeconds() > lastPrintedSecond) {
             lastPrintedSecond = now.elapsed().toSeconds();
@@ -79,8 +77,7 @@ final class VerifyProgressLine implements VerifyListener, AutoCloseable {
     @Override
     public void close() {
         if (shown) {
-            output.err().print(REWRITE);
-            output.err().flush();
+            output.rewriteProgress("");
         }
     }
 }

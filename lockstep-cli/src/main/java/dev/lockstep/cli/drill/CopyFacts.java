@@ -49,7 +49,7 @@ record CopyFacts(
                 result.source().id(),
                 result.target().id(),
                 result.settings().seed(),
-                millis(result.lengthNanos()),
+                DrillFacts.millis(result.lengthNanos()),
                 result.figures().keys(),
                 result.figures().writes(),
                 result.kills().size(),
@@ -64,12 +64,8 @@ record CopyFacts(
                 one.fault().id(),
                 one.victim(),
                 one.phase().name(),
-                millis(one.fromNanos()),
-                millis(one.healedNanos()),
-                millis(one.wholeNanos()));
-    }
-
-    private static long millis(long nanos) {
-        return nanos / 1_000_000;
+                DrillFacts.millis(one.fromNanos()),
+                DrillFacts.millis(one.healedNanos()),
+                DrillFacts.millis(one.wholeNanos()));
     }
 }

@@ -132,7 +132,7 @@ record DrillFacts(
                 times.median() / 1_000, times.p99() / 1_000, millis(times.longest()), millis(times.stall()));
     }
 
-    private static long millis(long nanos) {
+    static long millis(long nanos) {
         return nanos / 1_000_000;
     }
 

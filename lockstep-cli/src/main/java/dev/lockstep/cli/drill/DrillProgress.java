@@ -7,7 +7,6 @@ import java.util.stream.Collectors;
 
 /** Prints a drill's progress on stderr: one line per fault and, on a terminal, a status line below them that is rewritten. */
 final class DrillProgress implements DrillListener {
-    private static final String CLEAR_LINE = "\r\033[K";
     private static final long SECOND = 1_000_000_000;
     private static final long SECONDS_BETWEEN_LINES = 10;
 
@@ -46,8 +45,7 @@ final class DrillProgress implements DrillListener {
 
     private void status(long atNanos, String text) {
         if (terminal) {
-            output.err().print(CLEAR_LINE + text);
-            output.err().flush();
+            output.rewriteProgress(text);
         } else if (atNanos / SECOND - lastPrintedSecond >= SECONDS_BETWEEN_LINES) {
             lastPrintedSecond = atNanos / SECOND;
             line(text);
@@ -60,6 +58,9 @@ final class DrillProgress implements DrillListener {
     }
 
     private void line(String text) {
-        output.progress(terminal ? CLEAR_LINE + text : text);
+        if (terminal) {
+            output.rewriteProgress("");
+        }
+        output.progress(text);
     }
 }

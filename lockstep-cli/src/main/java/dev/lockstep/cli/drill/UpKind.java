@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
@@ -103,15 +104,11 @@ enum UpKind {
     private int ports(Size size) {
         return switch (this) {
             case STANDALONE -> 1;
-            case SENTINEL -> orDefault(size.sentinels(), DEFAULT_SENTINELS);
+            case SENTINEL -> Objects.requireNonNullElse(size.sentinels(), DEFAULT_SENTINELS);
             case CLUSTER ->
-                orDefault(size.shards(), DEFAULT_SHARDS)
-                        * (1 + orDefault(size.replicas(), DEFAULT_REPLICAS_OF_A_SHARD));
+                Objects.requireNonNullElse(size.shards(), DEFAULT_SHARDS)
+                        * (1 + Objects.requireNonNullElse(size.replicas(), DEFAULT_REPLICAS_OF_A_SHARD));
         };
-    }
-
-    private static int orDefault(@Nullable Integer given, int byDefault) {
-        return given == null ? byDefault : given;
     }
 
     static boolean isFree(int port) {

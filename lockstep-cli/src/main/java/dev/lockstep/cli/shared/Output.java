@@ -81,6 +81,12 @@ public final class Output {
         err.println(line);
     }
 
+    /** Replaces the last line of stderr, which must be a terminal. An empty text clears it. */
+    public void rewriteProgress(String text) {
+        err.print("\r\033[K" + text);
+        err.flush();
+    }
+
     /** Prints an event or a warning on stderr, or into the log of a service. */
     public void event(Level level, String text) {
         if (service) {
@@ -88,10 +94,6 @@ public final class Output {
         } else {
             progress((level == Level.WARN ? "warning: " : "") + text);
         }
-    }
-
-    public PrintWriter err() {
-        return err;
     }
 
     /** Loads Jackson on first use, so that commands without JSON start sooner. */
