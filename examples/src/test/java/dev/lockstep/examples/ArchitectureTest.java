@@ -62,7 +62,7 @@ class ArchitectureTest {
     private static final Map<String, String> RANDOM = Map.of(
             "topology client nearcache", "",
             "drill", "CopyPlan CopyWorkload Crew DatabaseWorkload Schedule Workload",
-            "sync", "TargetFacts Serial SpoolRecord Ownership VerifyRun",
+            "sync", "CopyContext Serial SpoolRecord Ownership VerifyRun",
             "readthrough", "CachedDatabase");
 
     private static final String CLIENT_ROOMS =

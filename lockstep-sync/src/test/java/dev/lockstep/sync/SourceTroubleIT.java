@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.sync.internal.source.PsyncName;
 import dev.lockstep.sync.internal.source.SourceSettings;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -73,7 +74,7 @@ class SourceTroubleIT {
                     writer.send("SET", "key", "value");
                     writer.flush();
                     Awaitility.await()
-                            .atMost(SourceSettings.of("", false, System::currentTimeMillis)
+                            .atMost(SourceSettings.of("", false, System::currentTimeMillis, PsyncName.USUAL)
                                     .silence()
                                     .dividedBy(2))
                             .until(() -> target.primary().command("GET", "key") != null);

@@ -8,7 +8,6 @@ import dev.lockstep.sync.internal.outlet.KeyWalk;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -30,8 +29,7 @@ final class ExcludedKeys implements KeyWalk.Step {
     static void release(TargetNodes primaries, Selection before, CopyContext context)
             throws RetryLaterException, InterruptedException {
         ExcludedKeys keys = new ExcludedKeys(context.selection());
-        KeyWalk.Scope scope = new KeyWalk.Scope(SlotSets.all(), before, -1);
-        new KeyWalk(primaries, scope, KeyWalk.Wanted.ALL, keys).run();
+        KeyWalk.of(primaries, SlotSets.all(), before, keys).run();
         if (keys.example != null) {
             context.leftOut()
                     .accept("The new --exclude covers " + keys.count + " of the keys that the target has, such as the "
@@ -41,7 +39,7 @@ final class ExcludedKeys implements KeyWalk.Step {
     }
 
     @Override
-    public void take(ServerConnection node, TargetNode primary, int database, List<byte[]> page)
+    public void take(TargetNode primary, int database, List<byte[]> page)
             throws RetryLaterException, InterruptedException {
         List<byte[]> excluded =
                 page.stream().filter(key -> !selectionNow.takes(database, key)).toList();
@@ -49,6 +47,6 @@ final class ExcludedKeys implements KeyWalk.Step {
             example = DatabaseKey.of(database, excluded.get(0));
         }
         count += excluded.size();
-        Sweep.trueTimes(node, primary, excluded);
+        Sweep.trueTimes(primary, excluded);
     }
 }

@@ -65,7 +65,7 @@ final class HandOver implements AutoCloseable {
     /** Waits for the target's replicas, so that a failover from now on loses nothing. */
     void awaitReplicas() throws InterruptedException {
         try {
-            withRetries(1, primaries -> ReplicaWait.by(primaries, context).await(context::now));
+            withRetries(1, primaries -> ReplicaWait.by(primaries, context).await());
         } catch (RetryLaterException e) {
             throw new SyncException(
                     "The target holds everything, but a failover there could still lose some of it: " + e.getMessage()
@@ -92,8 +92,8 @@ final class HandOver implements AutoCloseable {
                     throw emptied();
                 }
                 recordsMayBeGone = true;
-                primaries.records().connection().ask("DEL", context.own().records());
-                replicated.await(context::now);
+                primaries.records().ask("DEL", context.own().records());
+                replicated.await();
             });
         } catch (RetryLaterException e) {
             throw notRemoved(e);
@@ -132,7 +132,7 @@ final class HandOver implements AutoCloseable {
         keysLeft = false;
         withRetries(ATTEMPTS, primaries -> {
             ReplicaWait replicated = ReplicaWait.by(primaries, context);
-            ServerConnection records = primaries.records().connection();
+            ServerConnection records = primaries.records();
             List<CompletableFuture<Reply>> replies = new ArrayList<>();
             replies.add(records.send(CommandWords.of("UNLINK", context.own().doubts())));
             for (int slot = 0; slot < (primaries.isSharded() ? KeySlot.COUNT : 1); slot++) {
@@ -150,7 +150,7 @@ final class HandOver implements AutoCloseable {
             keeper.stopRenewing(); // or it would take the missing lease for a loss
             context.ownership().register().leave(records);
             records.ask("DEL", context.own().owner(), context.own().epoch());
-            replicated.await(context::now);
+            replicated.await();
         });
     }
 

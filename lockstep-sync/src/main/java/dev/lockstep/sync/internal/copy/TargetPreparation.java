@@ -110,7 +110,7 @@ final class TargetPreparation {
         if (!before.isBegun()) {
             try (TargetNodes primaries = context.connect()) {
                 new TargetStore(primaries).forgetCopy();
-                context.ownership().register().leave(primaries.records().connection());
+                context.ownership().register().leave(primaries.records());
             } catch (RetryLaterException e) {
                 LOG.warn("The target still has records of a copy that did not begin: {}", e.getMessage());
             }

@@ -57,7 +57,7 @@ final class KeywiseRecords {
         }
         store.watch(own).write();
         store.write(own);
-        ReplicaWait.by(target, context).await(context::now);
+        ReplicaWait.by(target, context).await();
     }
 
     /** A round has ended, so the target holds the source's keys. */

@@ -55,11 +55,11 @@ final class Round {
     /** A walk that adds the target's keys in these slots to a collection, page by page, as the source names them. */
     static KeyWalk walk(TargetNodes target, BitSet slots, Selection selection, Collection<DatabaseKey> into)
             throws RetryLaterException, InterruptedException {
-        return new KeyWalk(
+        return KeyWalk.of(
                 target,
-                new KeyWalk.Scope(slots, selection, -1),
-                KeyWalk.Wanted.ALL,
-                (node, primary, database, keys) ->
+                slots,
+                selection,
+                (primary, database, keys) ->
                         keys.forEach(key -> into.addAll(selection.atSource(DatabaseKey.of(database, key)))));
     }
 

@@ -123,8 +123,7 @@ final class Expiries {
         }
         shiftMillis = asOf.isPresent() ? Math.max(0, wallClock.getAsLong() - asOf.getAsLong()) : 0;
         if (timedFields) {
-            KeyWalk.Scope all = new KeyWalk.Scope(SlotSets.all(), selection, -1);
-            walk(new KeyWalk(primaries, all, KeyWalk.Wanted.ALL, this::settleFields), progress);
+            walk(KeyWalk.of(primaries, SlotSets.all(), selection, this::settleFields), progress);
         }
         walk(
                 new Sweep(primaries, SlotSets.all(), selection)
@@ -139,8 +138,9 @@ final class Expiries {
     }
 
     /** Looks at every hash, since commands may have renamed or copied those whose fields have provisional times. */
-    private void settleFields(ServerConnection node, TargetNode primary, int database, List<byte[]> page)
+    private void settleFields(TargetNode primary, int database, List<byte[]> page)
             throws RetryLaterException, InterruptedException {
+        ServerConnection node = primary.connection();
         List<Reply> types = ask(
                 node,
                 page.stream().map(key -> CommandWords.of(ascii("TYPE"), key)).toList());

@@ -55,7 +55,7 @@ final class FilePass {
         this.target = target;
         this.expiries = expiries;
         this.progress = progress;
-        this.names = new CommandNames(target.primaries().records().connection());
+        this.names = new CommandNames(target.primaries().records());
     }
 
     /**

@@ -130,7 +130,6 @@ final class ForeignWrites {
         }
         List<byte[]> keys = primaries
                 .records()
-                .connection()
                 .askOrError(words.prefixedWith("COMMAND", "GETKEYS"))
                 .bulks();
         if (keys.isEmpty()) {

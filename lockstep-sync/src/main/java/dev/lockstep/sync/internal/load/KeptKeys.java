@@ -41,11 +41,11 @@ final class KeptKeys {
 
     void read(TargetNodes primaries, List<SoundData> servers, CommandNames names, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
-        KeyWalk walk = new KeyWalk(
+        KeyWalk walk = KeyWalk.of(
                 primaries,
-                new KeyWalk.Scope(SlotSets.all(), context.selection(), -1),
-                KeyWalk.Wanted.ALL,
-                (node, primary, database, keys) -> keys.forEach(key -> present.add(database, ByteBuffer.wrap(key))));
+                SlotSets.all(),
+                context.selection(),
+                (primary, database, keys) -> keys.forEach(key -> present.add(database, ByteBuffer.wrap(key))));
         while (walk.page()) {
             progress.advance(0);
         }

@@ -128,7 +128,7 @@ public final class LoadRun {
     private long check(
             TargetLoad load, TargetNodes primaries, UnfinishedLoad unfinished, CopyContext context, LeaseKeeper keeper)
             throws RetryLaterException, InterruptedException {
-        context.ownership().register().join(primaries.records().connection());
+        context.ownership().register().join(primaries.records());
         if (options.existing == Existing.FAIL) {
             new ExistingKeys(primaries, context)
                     .requireNone("the files have not", ". --existing keep adds only the keys that are missing");
@@ -250,7 +250,7 @@ public final class LoadRun {
             throws RetryLaterException, InterruptedException {
         ReplicaWait replicas = ReplicaWait.by(primaries, context);
         try {
-            replicas.await(context::now);
+            replicas.await();
         } catch (RetryLaterException e) {
             report.warn("Only the primaries are known to have all data: " + e.getMessage());
         }
@@ -262,10 +262,7 @@ public final class LoadRun {
             throws RetryLaterException, InterruptedException {
         ReplicaWait.removeMarkers(primaries);
         keeper.stopRenewing();
-        primaries
-                .records()
-                .connection()
-                .ask("DEL", primaries.own().owner(), primaries.own().epoch());
+        primaries.records().ask("DEL", primaries.own().owner(), primaries.own().epoch());
         return TargetLoad.keys(primaries);
     }
 }

@@ -101,8 +101,7 @@ final class StagedKeys {
     private long each(int only, Predicate<Staging.Kind> kinds, Step step)
             throws RetryLaterException, InterruptedException {
         long[] unlinked = {0};
-        KeyWalk.Scope all = new KeyWalk.Scope(SlotSets.all(), Selection.ALL, only);
-        KeyWalk walk = new KeyWalk(primaries, all, KeyWalk.Wanted.ALL, (node, primary, database, keys) -> {
+        KeyWalk walk = new KeyWalk(primaries, SlotSets.all(), Selection.ALL, only, false, (primary, database, keys) -> {
             List<CommandWords> commands = new ArrayList<>();
             for (byte[] name : keys) {
                 Staging.Kind kind = Staging.kind(name);

@@ -129,7 +129,7 @@ final class TargetCheck implements Rehearsal {
     }
 
     private void needTimes() throws RetryLaterException, InterruptedException {
-        ServerConnection node = primaries.records().connection();
+        ServerConnection node = primaries.records();
         needOnKeys(node.expiries().about(new byte[0]).name());
         if (node.expiries() == ExpiryTimes.LEFT) {
             rights.need("TIME");

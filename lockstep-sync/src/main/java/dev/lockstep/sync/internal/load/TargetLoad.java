@@ -59,7 +59,7 @@ final class TargetLoad {
      * @throws OperatorNeededException if the target cannot take something, or two servers hold the same key
      */
     void check(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
-        CommandNames names = new CommandNames(primaries.records().connection());
+        CommandNames names = new CommandNames(primaries.records());
         BitSet shared = select(names, progress);
         staging = new Staging(primaries.isSharded(), context.options().existing == Existing.KEEP, shared, false);
         if (staging.all()) {

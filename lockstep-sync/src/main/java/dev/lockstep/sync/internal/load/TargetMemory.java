@@ -165,15 +165,14 @@ final class TargetMemory {
                 || (isRemoved && context.selection().isAll())) {
             limited.forEach((primary, node) -> freed.put(primary, node.facts.number("used_memory")));
         } else if (isRemoved && !limited.isEmpty()) {
-            KeyWalk.Scope selected = new KeyWalk.Scope(SlotSets.all(), context.selection(), -1);
-            KeyWalk walk = new KeyWalk(primaries, selected, KeyWalk.Wanted.ALL, (node, primary, database, keys) -> {
+            KeyWalk walk = KeyWalk.of(primaries, SlotSets.all(), context.selection(), (primary, database, keys) -> {
                 Node limit = limited.get(primary);
                 if (limit != null && !keys.isEmpty()) {
                     List<CommandWords> sizes = keys.stream()
                             .map(key -> CommandWords.of(ascii("MEMORY"), ascii("USAGE"), key))
                             .toList();
                     long all = limit.facts.number("used_memory");
-                    for (Reply size : node.askAll(sizes)) {
+                    for (Reply size : primary.connection().askAll(sizes)) {
                         freed.merge(
                                 primary,
                                 size instanceof Reply.Failure ? all : size.number(0),
@@ -181,9 +180,7 @@ final class TargetMemory {
                     }
                 }
             });
-            while (walk.page()) {
-                // the step adds up the pages
-            }
+            walk.run();
         }
         return freed;
     }

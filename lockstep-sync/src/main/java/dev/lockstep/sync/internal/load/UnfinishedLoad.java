@@ -18,7 +18,7 @@ final class UnfinishedLoad {
     UnfinishedLoad(TargetNodes primaries, CopyContext context) throws RetryLaterException, InterruptedException {
         this.context = context;
         this.key = primaries.own().unfinishedLoad();
-        this.earlier = primaries.records().connection().askOrError("GET", key).string();
+        this.earlier = primaries.records().askOrError("GET", key).string();
     }
 
     boolean wasThere() {
@@ -50,14 +50,14 @@ final class UnfinishedLoad {
     void begin(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         if (coversEarlier()) {
             Instant now = Instant.ofEpochMilli(context.wallClock().getAsLong());
-            primaries.records().connection().ask("SET", key, now + " of " + context.selection());
+            primaries.records().ask("SET", key, now + " of " + context.selection());
         }
     }
 
     /** Call this after such a load. */
     void end(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         if (coversEarlier()) {
-            primaries.records().connection().ask("DEL", key);
+            primaries.records().ask("DEL", key);
         }
     }
 

@@ -100,7 +100,7 @@ public final class Canaries {
     }
 
     private List<Reply> await(List<CompletableFuture<Reply>> replies) throws RetryLaterException, InterruptedException {
-        ServerConnection any = primaries.records().connection();
+        ServerConnection any = primaries.records();
         List<Reply> results = new ArrayList<>();
         for (CompletableFuture<Reply> reply : replies) {
             results.add(any.await(reply, CommandWords.of("HGET")));

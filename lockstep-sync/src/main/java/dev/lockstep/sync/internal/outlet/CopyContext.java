@@ -12,11 +12,14 @@ import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
+import java.security.SecureRandom;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /** What the copies of all source shards into one target share. Thread-safe. */
 public final class CopyContext {
@@ -34,7 +37,13 @@ public final class CopyContext {
     private final Throttle throttle;
     private final Consumer<String> leftOut;
     private final Set<Integer> liveOnce = ConcurrentHashMap.newKeySet();
-    private volatile TargetFacts facts = new TargetFacts(new TargetShape(false, 1), null, new HashKey(0, 0), () -> 0);
+    private final SecureRandom random = new SecureRandom();
+
+    /** For hashes that are compared only within one run. */
+    private final HashKey hashKey = new HashKey(random.nextLong(), random.nextLong());
+
+    /** Null until the lease is taken. */
+    private volatile @Nullable TargetFacts facts;
 
     /**
      * @param source names the source in the target's list of copies, without secrets
@@ -74,7 +83,7 @@ public final class CopyContext {
 
     /** Connects to the node that keeps the target's records, which needs no lease. */
     TargetNode connectToRecords() throws RetryLaterException, InterruptedException {
-        return TargetNodes.open(new TargetTopology(target).owners().get(0), this);
+        return TargetNodes.open(TargetNodes.owners(target).get(0), this);
     }
 
     /** A further connection to a node, for commands that leave a connection unfit for the copy's writes. */
@@ -87,41 +96,35 @@ public final class CopyContext {
     }
 
     public TargetShape shape() {
-        return facts.shape();
+        return Objects.requireNonNull(facts).shape();
     }
 
     public RdbFormat targetFormat() {
-        RdbFormat format = facts.format();
-        if (format == null) {
-            throw new IllegalStateException("Nothing is known of the target yet");
-        }
-        return format;
+        return Objects.requireNonNull(facts).format();
     }
 
     /** How the target reports expiry times. */
     ExpiryTimes expiries() {
-        RdbFormat format = facts.format();
-        return format != null && !format.knows(RdbFormat.REDIS_7) ? ExpiryTimes.LEFT : ExpiryTimes.ABSOLUTE;
+        return facts != null && !targetFormat().knows(RdbFormat.REDIS_7) ? ExpiryTimes.LEFT : ExpiryTimes.ABSOLUTE;
     }
 
     public int databases() {
-        return facts.shape().databases();
+        return shape().databases();
     }
 
     /** A random id for a full copy. */
     public long newCopyId() {
-        return facts.random().getAsLong();
+        return random.nextLong() >>> 1;
     }
 
     /** An empty set for the keys of a snapshot, bounded by the size of the heap. */
     public KeyHashes newBoundedKeySet() {
-        return new KeyHashes(
-                facts.hashKey(), KeyHashes.most(Runtime.getRuntime().maxMemory()));
+        return new KeyHashes(hashKey, KeyHashes.most(Runtime.getRuntime().maxMemory()));
     }
 
     /** A hash with a random key. */
     public SipHash newHash() {
-        return facts.hashKey().hash();
+        return hashKey.hash();
     }
 
     public Set<Loss> losses() {
@@ -138,7 +141,7 @@ public final class CopyContext {
 
     /** An empty set without a bound, for the keys that the stream names. */
     public KeyHashes newKeySet() {
-        return new KeyHashes(facts.hashKey());
+        return new KeyHashes(hashKey);
     }
 
     public Selection selection() {

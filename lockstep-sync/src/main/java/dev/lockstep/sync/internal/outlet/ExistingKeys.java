@@ -38,8 +38,7 @@ public final class ExistingKeys {
 
     private Counted count(int mostPages) throws RetryLaterException, InterruptedException {
         Counted counted = new Counted();
-        KeyWalk walk = new KeyWalk(
-                primaries, new KeyWalk.Scope(SlotSets.all(), context.selection(), -1), KeyWalk.Wanted.ALL, counted);
+        KeyWalk walk = KeyWalk.of(primaries, SlotSets.all(), context.selection(), counted);
         for (int page = 0; page < mostPages && counted.keys < MOST_COUNTED && walk.page(); page++) {
             // each page adds to the count
         }
@@ -80,7 +79,7 @@ public final class ExistingKeys {
         private boolean hasLeftovers;
 
         @Override
-        public void take(ServerConnection node, TargetNode primary, int where, List<byte[]> all) {
+        public void take(TargetNode primary, int where, List<byte[]> all) {
             List<byte[]> page =
                     all.stream().filter(key -> Staging.kind(key) == null).toList();
             hasLeftovers |= page.size() < all.size();
@@ -100,11 +99,11 @@ public final class ExistingKeys {
         long[] outside = {0};
         String howMany;
         try {
-            KeyWalk walk = new KeyWalk(
+            KeyWalk walk = KeyWalk.of(
                     primaries,
-                    new KeyWalk.Scope(SlotSets.all(), Selection.ALL, -1),
-                    KeyWalk.Wanted.ALL,
-                    (node, primary, database, keys) -> outside[0] += keys.stream()
+                    SlotSets.all(),
+                    Selection.ALL,
+                    (primary, database, keys) -> outside[0] += keys.stream()
                             .filter(key -> !context.selection().takes(database, key))
                             .count());
             walk.run();
@@ -128,7 +127,7 @@ public final class ExistingKeys {
         } else {
             flush();
         }
-        replicated.await(context::now);
+        replicated.await();
     }
 
     private void flush() throws RetryLaterException, InterruptedException {

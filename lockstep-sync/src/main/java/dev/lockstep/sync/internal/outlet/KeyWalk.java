@@ -29,55 +29,43 @@ public final class KeyWalk {
 
     private static final CommandWords KEYSPACE = CommandWords.of("INFO", "keyspace");
 
-    public enum Wanted {
-        ALL,
-        /** Skips a database in which no key expires except the copy's own lease. */
-        EXPIRING
-    }
-
-    /** Handles the keys of one page. */
+    /** Handles the keys of one page, while their database is selected. */
     public interface Step {
-        void take(ServerConnection node, TargetNode primary, int database, List<byte[]> keys)
-                throws RetryLaterException, InterruptedException;
-    }
-
-    /**
-     * The keys to scan.
-     *
-     * @param slots the slots of the keys' names at the source, even if that is not a cluster
-     * @param only the only database; -1 for all
-     */
-    public record Scope(BitSet slots, Selection selection, int only) {
-
-        private boolean has(int database) {
-            return (only < 0 || database == only) && selection.hasDatabase(database);
-        }
-
-        private boolean has(int database, byte[] key) {
-            return selection.takes(database, key) && slots.get(selection.sourceSlot(key));
-        }
+        void take(TargetNode primary, int database, List<byte[]> keys) throws RetryLaterException, InterruptedException;
     }
 
     private record Place(TargetNode primary, int database) {}
 
     private final TargetNodes primaries;
-    private final Scope scope;
+    private final BitSet slots;
+    private final Selection selection;
     private final Step step;
     private final ArrayDeque<Place> left = new ArrayDeque<>();
     private final Map<TargetNode, BitSet> owned = new HashMap<>();
     private String cursor = ScanPage.START;
 
-    public KeyWalk(TargetNodes primaries, Scope scope, Wanted wanted, Step step)
+    /** @param slots the slots of the keys' names at the source, even if that is not a cluster */
+    public static KeyWalk of(TargetNodes primaries, BitSet slots, Selection selection, Step step)
+            throws RetryLaterException, InterruptedException {
+        return new KeyWalk(primaries, slots, selection, -1, false, step);
+    }
+
+    /**
+     * @param only the only database; -1 for all
+     * @param expiring whether to skip a database in which no key expires except the copy's own lease
+     */
+    public KeyWalk(TargetNodes primaries, BitSet slots, Selection selection, int only, boolean expiring, Step step)
             throws RetryLaterException, InterruptedException {
         this.primaries = primaries;
-        this.scope = scope;
+        this.slots = slots;
+        this.selection = selection;
         this.step = step;
         for (TargetNode primary : primaries.all()) {
             if (primaries.isSharded()) {
                 owned.put(primary, slotsOf(primary));
             }
-            for (int database : databases(primary, wanted)) {
-                if (scope.has(database)) {
+            for (int database : databases(primary, expiring)) {
+                if ((only < 0 || database == only) && selection.hasDatabase(database)) {
                     left.add(new Place(primary, database));
                 }
             }
@@ -120,7 +108,7 @@ public final class KeyWalk {
         List<byte[]> keys = new ArrayList<>(page.keys());
         keys.removeIf(key -> !isSelected(key, place.database()));
         node.enter(place.database());
-        step.take(node, place.primary(), place.database(), keys);
+        step.take(place.primary(), place.database(), keys);
         node.leave(place.database());
         if (page.isLast()) {
             left.remove();
@@ -130,12 +118,13 @@ public final class KeyWalk {
     private boolean isSelected(byte[] key, int database) {
         // A copy that shares the target may be building a large value in any database.
         return !((database == 0 || primaries.own().isNamed()) && OwnKeys.has(ByteBuffer.wrap(key)))
-                && scope.has(database, key);
+                && selection.takes(database, key)
+                && slots.get(selection.sourceSlot(key));
     }
 
-    private List<Integer> databases(TargetNode primary, Wanted wanted)
+    private List<Integer> databases(TargetNode primary, boolean onlyExpiring)
             throws RetryLaterException, InterruptedException {
-        if (primaries.isSharded() && wanted == Wanted.ALL) {
+        if (primaries.isSharded() && !onlyExpiring) {
             return List.of(0);
         }
         ServerConnection node = primary.connection();
@@ -148,7 +137,7 @@ public final class KeyWalk {
         List<Integer> found = new ArrayList<>();
         for (Keyspace line : Keyspace.of(replies.get(0).info())) {
             long expiring = line.expires() - (leased && line.database() == 0 ? 1 : 0);
-            if (wanted == Wanted.ALL || expiring > 0) {
+            if (!onlyExpiring || expiring > 0) {
                 found.add(line.database());
             }
         }

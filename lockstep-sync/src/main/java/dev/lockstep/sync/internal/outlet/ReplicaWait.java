@@ -3,14 +3,13 @@ package dev.lockstep.sync.internal.outlet;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import java.time.Duration;
+import dev.lockstep.topology.Shard;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.LongSupplier;
 
 /** Waits until the target's replicas hold what some connections have written to its primaries. Confined to one thread. */
 public final class ReplicaWait {
@@ -19,28 +18,26 @@ public final class ReplicaWait {
 
     private static final String WAIT_MILLIS = "200";
 
-    private final TargetTopology target;
+    private final CopyContext context;
     private final List<TargetNode> primaries;
-    private final Duration timeout;
+
     private final List<CompletableFuture<Reply>> asked = new ArrayList<>();
     private final List<Integer> wanted = new ArrayList<>();
 
-    private ReplicaWait(TargetTopology target, List<TargetNode> primaries, Duration timeout) {
-        this.target = target;
+    private ReplicaWait(CopyContext context, List<TargetNode> primaries) {
+        this.context = context;
         this.primaries = primaries;
-        this.timeout = timeout;
     }
 
     /** Writes one key on each connection, so that WAIT covers them all. */
     public static ReplicaWait by(TargetNodes primaries, CopyContext context)
             throws RetryLaterException, InterruptedException {
-        List<TargetNode> all = primaries.all();
-        all.add(primaries.records());
+        List<TargetNode> all = primaries.withRecords();
         for (TargetNode primary : all) {
-            int slot = primary == primaries.records() ? 0 : primaries.slotOf(primary);
-            primary.connection().ask("SET", context.own().waitMarker(slot), "1");
+
+            primary.connection().ask("SET", context.own().waitMarker(primaries.slotOf(primary)), "1");
         }
-        return new ReplicaWait(new TargetTopology(context.target()), all, context.timeout());
+        return new ReplicaWait(context, all);
     }
 
     /** Deletes the keys that {@link #by} writes. */
@@ -54,11 +51,22 @@ public final class ReplicaWait {
     public void ask() {
         if (asked.isEmpty()) {
             for (TargetNode primary : primaries) {
-                int replicas = target.replicas(primary.node());
+                int replicas = replicasOf(primary);
                 wanted.add(replicas);
                 asked.add(primary.link().call(CommandWords.of("WAIT", Integer.toString(replicas), WAIT_MILLIS)));
             }
         }
+    }
+
+    /** How many replicas of a primary can be expected to acknowledge what it has. */
+    private int replicasOf(TargetNode primary) {
+        Shard shard = context.target().shardOf(primary.node());
+        return shard == null
+                ? 0
+                : (int) shard.replicas().stream()
+                        .filter(node -> node.reachable() && node.promotable())
+                        .filter(node -> node.info() != null && node.info().linkUp())
+                        .count();
     }
 
     public boolean isAsked() {
@@ -83,8 +91,8 @@ public final class ReplicaWait {
     }
 
     /** Waits until the replicas hold everything written so far. */
-    public void await(LongSupplier clock) throws RetryLaterException, InterruptedException {
-        long since = clock.getAsLong();
+    public void await() throws RetryLaterException, InterruptedException {
+        long since = context.now();
         if (isAsked()) {
             awaitAnswers();
             take();
@@ -99,15 +107,16 @@ public final class ReplicaWait {
             if (lost) {
                 throw new RetryLaterException("a connection to the target was lost while its replicas were waited for");
             }
-        } while (clock.getAsLong() - since < timeout.toNanos());
-        throw new RetryLaterException("replicas of the target lag behind by more than " + timeout.toMillis() + " ms");
+        } while (context.now() - since < context.timeout().toNanos());
+        throw new RetryLaterException("replicas of the target lag behind by more than "
+                + context.timeout().toMillis() + " ms");
     }
 
     private void awaitAnswers() throws RetryLaterException, InterruptedException {
         try {
             CompletableFuture.allOf(asked.toArray(CompletableFuture<?>[]::new))
                     .exceptionally(lost -> null)
-                    .get(timeout.toNanos(), TimeUnit.NANOSECONDS);
+                    .get(context.timeout().toNanos(), TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException e) {
             throw new RetryLaterException("the target did not answer WAIT");
         }

@@ -31,7 +31,7 @@ public final class SharedLibraries {
         if (!target.own().isNamed()) {
             return;
         }
-        ServerConnection node = target.records().connection();
+        ServerConnection node = target.records();
         String notes = target.own().checkpoints(0);
         CommandWords load = CommandWords.of(ascii("FUNCTION"), ascii("LOAD"), code);
         Reply reply = node.askOrError(load);

@@ -49,7 +49,7 @@ public final class Sweep {
 
     /** As {@link #all(int)}, except for the keys that are in these slots of the target. */
     public void all(int only, IntPredicate spared) throws RetryLaterException, InterruptedException {
-        walk(only, (node, primary, database, keys) -> {
+        walk(only, (primary, database, keys) -> {
                     keys.removeIf(key -> spared.test(KeySlot.of(key)));
                     remove(primary, keys);
                 })
@@ -58,7 +58,7 @@ public final class Sweep {
 
     /** Removes the keys that are known not to be in this set. */
     public void allBut(KeyHashes present) throws RetryLaterException, InterruptedException {
-        walk(-1, (node, primary, database, keys) -> {
+        walk(-1, (primary, database, keys) -> {
                     keys.removeIf(key -> !present.lacks(database, ByteBuffer.wrap(key)));
                     remove(primary, keys);
                 })
@@ -72,7 +72,7 @@ public final class Sweep {
     public Count count(KeyHashes present) throws RetryLaterException, InterruptedException {
         long[] all = {0};
         long[] lacking = {0};
-        walk(-1, (node, primary, database, keys) -> {
+        walk(-1, (primary, database, keys) -> {
                     all[0] += keys.size();
                     lacking[0] += keys.stream()
                             .filter(key -> present.lacks(database, ByteBuffer.wrap(key)))
@@ -84,28 +84,22 @@ public final class Sweep {
 
     /** Whether the target has no such key. Returns false if a few pages of a scan do not settle that. */
     public boolean findsNothing() throws RetryLaterException, InterruptedException {
-        boolean[] found = {false};
-        KeyWalk walk = walk(-1, (node, primary, database, keys) -> found[0] |= !keys.isEmpty());
-        for (int page = 0; page < FEW_PAGES; page++) {
-            boolean more = walk.page();
-            if (found[0]) {
-                return false;
-            }
-            if (!more) {
-                return true;
-            }
-        }
-        return false;
+        return isEmpty(FEW_PAGES);
     }
 
     /** Whether the target has such a key. Scans as far as needed. */
     public boolean findsSome() throws RetryLaterException, InterruptedException {
+        return !isEmpty(Long.MAX_VALUE);
+    }
+
+    private boolean isEmpty(long mostPages) throws RetryLaterException, InterruptedException {
         boolean[] found = {false};
-        KeyWalk walk = walk(-1, (node, primary, database, keys) -> found[0] |= !keys.isEmpty());
-        while (walk.page() && !found[0]) {
-            // until a key is found
+        KeyWalk walk = walk(-1, (primary, database, keys) -> found[0] |= !keys.isEmpty());
+        boolean more = true;
+        for (long page = 0; more && !found[0] && page < mostPages; page++) {
+            more = walk.page();
         }
-        return found[0];
+        return !more && !found[0];
     }
 
     /** Removes the {@link ExpiryGrace#GRACE grace} from expiry times, page by page. */
@@ -127,22 +121,25 @@ public final class Sweep {
     public KeyWalk times(Times written) throws RetryLaterException, InterruptedException {
         return new KeyWalk(
                 primaries,
-                new KeyWalk.Scope(slots, selection, -1),
-                KeyWalk.Wanted.EXPIRING,
-                (node, primary, database, keys) -> times(node, primary, database, keys, written));
+                slots,
+                selection,
+                -1,
+                true,
+                (primary, database, keys) -> times(primary, database, keys, written));
     }
 
     /** Removes the grace from some keys in the selected database of one node. */
-    public static void trueTimes(ServerConnection node, TargetNode primary, List<byte[]> keys)
+    public static void trueTimes(TargetNode primary, List<byte[]> keys)
             throws RetryLaterException, InterruptedException {
-        times(node, primary, -1, keys, Sweep::withoutGrace);
+        times(primary, -1, keys, Sweep::withoutGrace);
     }
 
-    private static void times(ServerConnection node, TargetNode primary, int database, List<byte[]> keys, Times written)
+    private static void times(TargetNode primary, int database, List<byte[]> keys, Times written)
             throws RetryLaterException, InterruptedException {
         if (keys.isEmpty()) {
             return;
         }
+        ServerConnection node = primary.connection();
         ExpiryTimes expiries = node.expiries();
         long clock = expiries.clock(node);
         long[] times = new long[keys.size()];
@@ -165,7 +162,7 @@ public final class Sweep {
     }
 
     private KeyWalk walk(int only, KeyWalk.Step step) throws RetryLaterException, InterruptedException {
-        return new KeyWalk(primaries, new KeyWalk.Scope(slots, selection, only), KeyWalk.Wanted.ALL, step);
+        return new KeyWalk(primaries, slots, selection, only, false, step);
     }
 
     private static void remove(TargetNode primary, List<byte[]> keys) throws RetryLaterException, InterruptedException {

@@ -3,39 +3,26 @@ package dev.lockstep.sync.internal.outlet;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.TargetShape;
-import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
-import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
 
-/**
- * The facts about a target that do not change while it is copied to.
- *
- * @param format the target's own RDB format; null until it was asked
- * @param hashKey for hashes that are compared only within one run
- * @param random numbers that nobody can guess
- */
-record TargetFacts(TargetShape shape, @Nullable RdbFormat format, HashKey hashKey, LongSupplier random) {
+/** The facts about a target that do not change while it is copied to. */
+record TargetFacts(TargetShape shape, RdbFormat format) {
 
     private static final int MOST_DATABASES = 1 << 20;
 
     /** @param payload what the node answers to DUMP */
     static TargetFacts ask(ServerConnection node, boolean sharded, byte[] payload)
             throws RetryLaterException, InterruptedException {
-        SecureRandom random = new SecureRandom();
+
         return new TargetFacts(
-                new TargetShape(sharded, sharded ? 1 : databases(node), unknown(node)),
-                RdbFormat.ofPayload(payload),
-                new HashKey(random.nextLong(), random.nextLong()),
-                () -> random.nextLong() >>> 1);
+                new TargetShape(sharded, sharded ? 1 : databases(node), unknown(node)), RdbFormat.ofPayload(payload));
     }
 
     private static int databases(ServerConnection node) throws RetryLaterException, InterruptedException {

@@ -7,8 +7,12 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.server.ServerLink;
+import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.Topology;
+import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -21,7 +25,7 @@ import java.util.concurrent.CompletableFuture;
  */
 public final class TargetNodes implements SlotRouting, AutoCloseable {
 
-    private final TargetTopology target;
+    private final ServerAccess target;
     private final boolean sharded;
     private final List<NodeAddress> owners;
     private final Map<NodeAddress, TargetNode> byNode = new HashMap<>();
@@ -30,10 +34,10 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     private final Selection selection;
 
     private TargetNodes(CopyContext context) throws RetryLaterException {
-        this.target = new TargetTopology(context.target());
+        this.target = context.target();
         this.selection = context.selection();
-        this.sharded = context.target().isSharded();
-        this.owners = target.owners();
+        this.sharded = target.isSharded();
+        this.owners = owners(target);
         this.records = context.unconnected(owners.get(0));
         for (NodeAddress owner : owners) {
             byNode.computeIfAbsent(owner, context::unconnected);
@@ -41,17 +45,36 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         this.bySlot = owners.stream().map(byNode::get).toArray(TargetNode[]::new);
     }
 
+    /** For each slot the primary that owns it; one for a target that is not sharded. */
+    static List<NodeAddress> owners(ServerAccess target) throws RetryLaterException {
+        Topology now = target.topology();
+        for (Shard shard : now.shards()) {
+            if (shard.primary() == null || !shard.primary().reachable()) {
+                throw new RetryLaterException("shard " + shard.name() + " of the target has no primary that answers: "
+                        + ShardNodes.describe(shard));
+            }
+        }
+        List<NodeAddress> owners = new ArrayList<>();
+        for (int slot = 0; slot < (target.isSharded() ? KeySlot.COUNT : 1); slot++) {
+            Shard shard = target.isSharded() ? now.shardOf(slot) : now.shards().get(0);
+            if (shard == null) {
+                throw new RetryLaterException("no shard owns slot " + slot + " of the target");
+            }
+            owners.add(ShardNodes.primary(shard).address());
+        }
+        return owners;
+    }
+
     /** Connects to all primaries as the target's owner, and kills the connections of former owners. */
     static TargetNodes open(CopyContext context) throws RetryLaterException, InterruptedException {
         TargetNodes primaries = new TargetNodes(context);
-        List<TargetNode> every = new ArrayList<>(primaries.byNode.values());
-        every.add(primaries.records);
+        List<TargetNode> every = primaries.withRecords();
         boolean made = false;
         try {
             connect(every, context, context.ownership().connectionName());
             // A Valkey in import mode expires no keys for a client that sends this. Other servers refuse it.
             every.forEach(primary -> primary.link().call(CommandWords.of("CLIENT", "IMPORT-SOURCE", "ON")));
-            ServerConnection records = primaries.records.connection();
+            ServerConnection records = primaries.records();
             context.ownership().renew(records); // only the owner may kill connections
             for (TargetNode primary : primaries.all()) {
                 context.ownership().killFormerOwners(primary.connection());
@@ -139,8 +162,15 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     }
 
     /** The connection for the copy's records: to the owner of slot 0, always in database 0. */
-    public TargetNode records() {
-        return records;
+    public ServerConnection records() {
+        return records.connection();
+    }
+
+    /** {@link #all}, and the connection for the records. */
+    List<TargetNode> withRecords() {
+        List<TargetNode> every = all();
+        every.add(records);
+        return every;
     }
 
     public OwnKeys own() {
@@ -161,7 +191,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         records.check();
         for (TargetNode primary : byNode.values()) {
             primary.check();
-            if (!target.isPrimary(primary.node())) {
+            if (target.shardOf(primary.node()) == null) {
                 throw new RetryLaterException(primary.node() + " is not a primary of the target any more");
             }
         }

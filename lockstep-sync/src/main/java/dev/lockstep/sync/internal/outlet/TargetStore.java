@@ -26,7 +26,7 @@ public final class TargetStore {
 
     public TargetStore(TargetNodes primaries) {
         this.primaries = primaries;
-        this.records = primaries.records().connection();
+        this.records = primaries.records();
     }
 
     /** Null if the target has no record of the shard. */

@@ -26,7 +26,6 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.Topology;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -151,7 +150,7 @@ public final class PreflightRun {
                     }
                     targets.add(new ServerInspection(probe)
                             .facts(
-                                    NeededRights.ofTarget(slotOf(target.topology(), node), target.isSharded(), own()),
+                                    NeededRights.ofTarget(anySlotOf(node), target.isSharded(), own()),
                                     wallClock,
                                     TARGET_SETTINGS));
                 }
@@ -305,16 +304,6 @@ public final class PreflightRun {
         return servers.stream().allMatch(server -> server.keys().isEmpty());
     }
 
-    private static int slotOf(Topology topology, NodeAddress primary) {
-        return topology.shards().stream()
-                .filter(shard -> shard.primary() != null
-                        && shard.primary().address().equals(primary)
-                        && !shard.slots().isEmpty())
-                .findFirst()
-                .map(shard -> shard.slots().get(0).first())
-                .orElse(0);
-    }
-
     private DeploymentFacts.StoredCopy storedCopy(ServerConnection probe, CopyRecord storedRecord)
             throws RetryLaterException, InterruptedException {
         Reply own = probe.askOrError(
@@ -381,5 +370,12 @@ public final class PreflightRun {
                     "Give more with --spool-size"));
         }
         return findings.isEmpty() ? List.of(new Finding(Weight.OK, "The spool " + folder + " has room", "")) : findings;
+    }
+
+    private int anySlotOf(NodeAddress primary) {
+        Shard shard = target.shardOf(primary);
+        return shard == null || shard.slots().isEmpty()
+                ? 0
+                : shard.slots().get(0).first();
     }
 }

@@ -91,7 +91,7 @@ record CopySession(
     }
 
     DoubtStore doubtStore() {
-        return new DoubtStore(store, replicated, context::now, shardNumber);
+        return new DoubtStore(store, replicated, shardNumber);
     }
 
     /** Discards a snapshot that cannot be read further, since the next one may not have the problem. Returns what to throw. */

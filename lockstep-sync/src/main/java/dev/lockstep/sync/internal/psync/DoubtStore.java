@@ -16,7 +16,6 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.function.LongSupplier;
 
 /**
  * Stores the {@link KeysInDoubt} of one source shard in the target. Confined to one thread.
@@ -30,14 +29,14 @@ final class DoubtStore {
     private final ServerConnection records;
     private final OwnKeys own;
     private final ReplicaWait replicated;
-    private final LongSupplier clock;
+
     private final byte[] prefix;
 
-    DoubtStore(TargetStore store, ReplicaWait replicated, LongSupplier clock, int shardNumber) {
+    DoubtStore(TargetStore store, ReplicaWait replicated, int shardNumber) {
         this.records = store.records();
         this.own = store.own();
         this.replicated = replicated;
-        this.clock = clock;
+
         this.prefix = ascii(shardNumber + " ");
     }
 
@@ -92,14 +91,14 @@ final class DoubtStore {
         List<DatabaseKey> added = doubts.unwritten();
         if (!added.isEmpty()) {
             change("SADD", added);
-            replicated.await(clock);
+            replicated.await();
         }
     }
 
     /** Removes repaired keys from the set, once the replicas have their new values. */
     void forget(List<DatabaseKey> repaired) throws RetryLaterException, InterruptedException {
         if (!repaired.isEmpty()) {
-            replicated.await(clock);
+            replicated.await();
             change("SREM", repaired);
         }
     }

@@ -43,7 +43,7 @@ final class GraceRemoval {
             ServerConnection node = each.getKey().primary().connection();
             int database = each.getKey().database();
             node.enter(database);
-            Sweep.trueTimes(node, each.getKey().primary(), each.getValue());
+            Sweep.trueTimes(each.getKey().primary(), each.getValue());
             node.leave(database);
         }
         return !left.isEmpty();

@@ -3,7 +3,6 @@ package dev.lockstep.sync.internal.psync;
 import dev.lockstep.sync.internal.apply.ValueWriter;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.nio.ByteBuffer;
@@ -13,6 +12,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,7 +37,8 @@ final class KeyRepair {
     private final KeysInDoubt doubts;
     private final DoubtStore store;
     private final SourceReader source;
-    private final Shard shard;
+    private final ShardRecordWriter recordWriter;
+    private final @Nullable ShardGate gate;
     private final CopyContext context;
     private final ArrayDeque<SourceReader.Value> values = new ArrayDeque<>();
     private final List<DatabaseKey> repaired = new ArrayList<>();
@@ -46,31 +47,15 @@ final class KeyRepair {
     private boolean leftoversRemoved;
     private long begunAt;
 
-    /** The source shard whose keys they are. */
-    interface Shard {
-        /** Whether the shard's stream covers a slot, as far as it has been applied. */
-        boolean has(int slot);
-
-        /** Whether the shard owns or imports a slot now. */
-        boolean takes(int slot) throws RetryLaterException, InterruptedException;
-
-        /** Called after keys were repaired, and before they are removed from the stored keys in doubt. */
-        void repaired() throws RetryLaterException, InterruptedException;
-    }
-
-    KeyRepair(
-            KeysInDoubt doubts,
-            DoubtStore store,
-            SourceReader source,
-            Shard shard,
-            TargetNodes primaries,
-            CopyContext context) {
-        this.shard = shard;
+    /** @param gate null if the source has no slots */
+    KeyRepair(CopySession session, KeysInDoubt doubts, ShardRecordWriter recordWriter, @Nullable ShardGate gate) {
         this.doubts = doubts;
-        this.store = store;
-        this.source = source;
-        this.context = context;
-        this.writer = new ValueWriter(primaries, context);
+        this.recordWriter = recordWriter;
+        this.gate = gate;
+        this.store = session.doubtStore();
+        this.source = session.reader();
+        this.context = session.context();
+        this.writer = new ValueWriter(session.primaries(), context);
         this.mapping = new MappedKeys(source, context.selection());
         this.begunAt = context.now() - READ_EVERY_NANOS;
     }
@@ -99,13 +84,13 @@ final class KeyRepair {
         List<DatabaseKey> needNoRepair = new ArrayList<>();
         for (DatabaseKey key : doubts.first(BATCH_KEYS)) {
             int slot = context.selection().sourceSlot(key.bytes());
-            if (shard.has(slot)) {
+            if (gate == null || gate.has(slot)) {
                 if (sourceLacksFieldsToo(key)) {
                     needNoRepair.add(key);
                 } else {
                     toRead.add(key);
                 }
-            } else if (!shard.takes(slot)) {
+            } else if (!gate.takeover().takes(slot)) {
                 needNoRepair.add(key); // the stream of its new shard has brought the whole key
             }
         }
@@ -172,7 +157,7 @@ final class KeyRepair {
         copy.until(values.isEmpty() ? Long.MAX_VALUE : values.element().offset());
         if (values.isEmpty()) {
             repaired.removeIf(doubts::contains);
-            shard.repaired();
+            recordWriter.write(recordWriter.record().repaired());
             store.forget(repaired);
             repaired.clear();
         }
@@ -180,7 +165,7 @@ final class KeyRepair {
 
     private void put(List<SourceReader.Value> due) throws RetryLaterException, InterruptedException {
         if (!leftoversRemoved) {
-            writer.removeLeftovers(shard::has);
+            writer.removeLeftovers(slot -> gate == null || gate.has(slot));
             leftoversRemoved = true;
         }
         writer.put(due.stream()

@@ -68,7 +68,7 @@ final class ShardFullCopy {
         doubts.forgetAll();
         DoubtStore former = session.doubtStore();
         former.forget(former.read());
-        session.replicated().await(context::now);
+        session.replicated().await();
     }
 
     /**

@@ -41,9 +41,9 @@ final class ShardRecordWriter {
 
     /** Writes the record once the replicas have all earlier writes, and waits until they have the record too. */
     void writeSafely(ShardRecord next) throws RetryLaterException, InterruptedException {
-        session.replicated().await(session.context()::now);
+        session.replicated().await();
         write(next);
-        session.replicated().await(session.context()::now);
+        session.replicated().await();
     }
 
     /** Records slots that have moved to the shard. If their keys may have grace, the shard is no longer live. */

@@ -63,8 +63,7 @@ final class StreamFollower {
         DoubtStore storedDoubts = session.doubtStore();
         doubts.appliedUpTo(record.offset());
         doubts.begin(storedDoubts.read(context.selection()), record.phase() != ShardRecord.Phase.CATCH_UP);
-        KeyRepair repair =
-                new KeyRepair(doubts, storedDoubts, session.reader(), repairedShard(), session.primaries(), context);
+        KeyRepair repair = new KeyRepair(session, doubts, recordWriter, gate);
         Planner planner = new Planner(
                 new TargetFit(
                         context.shape(),
@@ -138,24 +137,5 @@ final class StreamFollower {
                 generation.release(durable.offset());
             }
         }
-    }
-
-    private KeyRepair.Shard repairedShard() {
-        return new KeyRepair.Shard() {
-            @Override
-            public boolean has(int slot) {
-                return gate == null || gate.has(slot);
-            }
-
-            @Override
-            public boolean takes(int slot) throws RetryLaterException, InterruptedException {
-                return gate != null && gate.takeover().takes(slot);
-            }
-
-            @Override
-            public void repaired() throws RetryLaterException, InterruptedException {
-                recordWriter.write(recordWriter.record().repaired());
-            }
-        };
     }
 }

@@ -107,6 +107,15 @@ public final class ServerAccess implements AutoCloseable {
                 .orElse(null);
     }
 
+    /** Null unless the topology lists this node as a primary. */
+    public @Nullable Shard shardOf(NodeAddress primary) {
+        return shards().stream()
+                .filter(shard ->
+                        shard.primary() != null && shard.primary().address().equals(primary))
+                .findFirst()
+                .orElse(null);
+    }
+
     /** The primaries of {@link #shardsWithSlots}. */
     public List<NodeAddress> primaries() throws RetryLaterException {
         List<NodeAddress> primaries = new ArrayList<>();

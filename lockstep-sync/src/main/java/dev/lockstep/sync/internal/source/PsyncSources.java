@@ -21,8 +21,10 @@ public final class PsyncSources {
     public PsyncSources(ServerAccess source, String psyncCommand, LongSupplier wallClock) {
         this.source = source;
         this.settings = SourceSettings.of(
-                        "lockstep-sync", source.deployment().mode() == Deployment.Mode.SENTINEL, wallClock)
-                .with(new PsyncName(psyncCommand));
+                "lockstep-sync",
+                source.deployment().mode() == Deployment.Mode.SENTINEL,
+                wallClock,
+                new PsyncName(psyncCommand));
     }
 
     public PsyncSource of(String shard, Spool spool, SourceListener listener) {

@@ -26,7 +26,7 @@ public record SourceSettings(
         LongSupplier wallClock,
         PsyncName psync) {
 
-    public static SourceSettings of(String name, boolean hideFromSentinel, LongSupplier wallClock) {
+    public static SourceSettings of(String name, boolean hideFromSentinel, LongSupplier wallClock, PsyncName psync) {
         return new SourceSettings(
                 name,
                 hideFromSentinel,
@@ -35,11 +35,6 @@ public record SourceSettings(
                 Duration.ofMillis(100),
                 Duration.ofSeconds(5),
                 wallClock,
-                PsyncName.USUAL);
-    }
-
-    public SourceSettings with(PsyncName renamed) {
-        return new SourceSettings(
-                name, hideFromSentinel, acknowledge, silence, firstDelay, lastDelay, wallClock, renamed);
+                psync);
     }
 }

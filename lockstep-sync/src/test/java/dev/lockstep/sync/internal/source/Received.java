@@ -48,7 +48,10 @@ public final class Received implements AutoCloseable, SourceListener {
                 folder,
                 limits,
                 SourceSettings.of(
-                        "received", deployment.mode() == Deployment.Mode.SENTINEL, System::currentTimeMillis));
+                        "received",
+                        deployment.mode() == Deployment.Mode.SENTINEL,
+                        System::currentTimeMillis,
+                        PsyncName.USUAL));
     }
 
     Received(
