@@ -16,7 +16,6 @@ import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.internal.ServerVersion;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
@@ -63,9 +62,9 @@ final class TargetMemory {
                                 Long.MAX_VALUE,
                                 setting(node, "hash-max-*-entries", Long.MAX_VALUE, 0)),
                         setting(node, "list-compress-depth", 1, 0) > 0,
-                        facts.text("valkey_version").isEmpty()
+                        !facts.version().isValkey()
                                 && facts.number("arch_bits") == Long.SIZE
-                                && !ServerVersion.asRedis(facts.info()).atLeast(8, 2));
+                                && !facts.version().atLeast(8, 2));
                 limited.put(primary, new Node(facts, need, evicts));
             }
         }

@@ -17,12 +17,6 @@ import org.jspecify.annotations.Nullable;
 /** The reply of a server to one command. Immutable as long as nobody changes the bytes of a {@link Bulk}. */
 public sealed interface Reply {
 
-    /** The most frequent replies are shared constants. */
-    Status OK = new Status("OK");
-
-    Status QUEUED = new Status("QUEUED");
-    Nil NIL = new Nil();
-
     /** The bytes of a bulk string; null for any other reply. */
     default byte @Nullable [] bytes() {
         return null;
@@ -46,9 +40,9 @@ public sealed interface Reply {
         return List.of();
     }
 
-    /** One element of an array; {@link #NIL} if there is no such element. */
+    /** One element of an array; {@link Nil} if there is no such element. */
     default Reply element(int index) {
-        return index < elements().size() ? elements().get(index) : NIL;
+        return index < elements().size() ? elements().get(index) : Nil.NIL;
     }
 
     /** The bulk strings of an array. */
@@ -66,9 +60,9 @@ public sealed interface Reply {
         return fields;
     }
 
-    /** The value of one of the {@link #fields}; {@link #NIL} if there is none. */
+    /** The value of one of the {@link #fields}; {@link Nil} if there is none. */
     default Reply field(String name) {
-        return fields().getOrDefault(name, NIL);
+        return fields().getOrDefault(name, Nil.NIL);
     }
 
     /** A reply to {@code INFO}. It has no fields if the server refused. */
@@ -92,7 +86,13 @@ public sealed interface Reply {
     }
 
     /** A word such as {@code OK}. */
-    record Status(String text) implements Reply {}
+    record Status(String text) implements Reply {
+
+        /** The most frequent replies are shared constants. */
+        public static final Status OK = new Status("OK");
+
+        public static final Status QUEUED = new Status("QUEUED");
+    }
 
     /** An error reply, whose first word is its code. */
     record Failure(String text) implements Reply {
@@ -156,7 +156,10 @@ public sealed interface Reply {
     }
 
     /** A null reply: a missing value, or an aborted transaction. */
-    record Nil() implements Reply {}
+    record Nil() implements Reply {
+
+        public static final Nil NIL = new Nil();
+    }
 
     /** Several replies, such as those of a transaction. */
     record Many(List<Reply> elements) implements Reply {}

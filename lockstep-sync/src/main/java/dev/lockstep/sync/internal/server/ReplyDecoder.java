@@ -137,15 +137,15 @@ final class ReplyDecoder {
 
     private @Nullable Reply parseLine(int end) {
         if (resp3 && line[0] == '_') {
-            return Reply.NIL;
+            return Reply.Nil.NIL;
         }
         boolean map = resp3 && line[0] == '%';
         switch (map || (resp3 && line[0] == '>') ? '*' : line[0]) {
             case '+' -> {
                 if (lineIs("+OK", end)) {
-                    return Reply.OK;
+                    return Reply.Status.OK;
                 }
-                return lineIs("+QUEUED", end) ? Reply.QUEUED : new Reply.Status(text(end));
+                return lineIs("+QUEUED", end) ? Reply.Status.QUEUED : new Reply.Status(text(end));
             }
             case '-' -> {
                 return new Reply.Failure(ECHOED_ARGUMENTS.matcher(text(end)).replaceFirst(""));
@@ -156,7 +156,7 @@ final class ReplyDecoder {
             case '$' -> {
                 int length = length(end, maxBulk, "a string");
                 if (length < 0) {
-                    return Reply.NIL;
+                    return Reply.Nil.NIL;
                 }
                 bulk = new byte[Math.min(length + 2, FIRST_BUFFER_BYTES)];
                 bulkLength = length;
@@ -168,7 +168,7 @@ final class ReplyDecoder {
                         ? 2 * length(end, Integer.MAX_VALUE / 2, "a map")
                         : length(end, Integer.MAX_VALUE, "an array");
                 if (count <= 0) {
-                    return count < 0 ? Reply.NIL : new Reply.Many(List.of());
+                    return count < 0 ? Reply.Nil.NIL : new Reply.Many(List.of());
                 }
                 if (open.size() == MAX_DEPTH) {
                     throw malformed("arrays within arrays, more than " + MAX_DEPTH + " deep");

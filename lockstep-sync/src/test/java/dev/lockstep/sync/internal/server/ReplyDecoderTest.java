@@ -84,9 +84,9 @@ class ReplyDecoderTest {
     void whatComesOftenIsMadeOnce() {
         ReplyDecoder decoder = new ReplyDecoder(100);
         ByteBuf bytes = Unpooled.copiedBuffer("+OK\r\n+QUEUED\r\n$-1\r\n:7\r\n:7\r\n", UTF_8);
-        assertThat(decoder.next(bytes)).isSameAs(Reply.OK);
-        assertThat(decoder.next(bytes)).isSameAs(Reply.QUEUED);
-        assertThat(decoder.next(bytes)).isSameAs(Reply.NIL);
+        assertThat(decoder.next(bytes)).isSameAs(Reply.Status.OK);
+        assertThat(decoder.next(bytes)).isSameAs(Reply.Status.QUEUED);
+        assertThat(decoder.next(bytes)).isSameAs(Reply.Nil.NIL);
         assertThat(decoder.next(bytes)).isSameAs(decoder.next(bytes));
     }
 
