@@ -127,9 +127,11 @@ final class Asker {
     }
 
     CompletableFuture<Server> server(Place where, Node node, Set<Question> questions) {
-        return watcher.deployment().isGreeted()
-                ? server(connection(node.address(), watcher::connect), where, node, questions, MOST_DIALS)
-                : CompletableFuture.completedFuture(unasked(where, node, questions));
+        if (!watcher.deployment().isGreeted()) { // a proxy that would close the connection at each of the questions
+            return CompletableFuture.completedFuture(
+                    unasked(where, node, questions, "it takes only commands for data, like a proxy"));
+        }
+        return server(connection(node.address(), watcher::connect), where, node, questions, MOST_DIALS);
     }
 
     /** The answers of another server would be blamed on this one, so a connection that has reached another is replaced. */
@@ -151,11 +153,6 @@ final class Asker {
                             : CompletableFuture.completedFuture(
                                     unasked(where, node, questions, "new connections reach another server"));
                 });
-    }
-
-    /** A proxy that would close the connection at each of the questions. */
-    private Server unasked(Place where, Node node, Set<Question> questions) {
-        return unasked(where, node, questions, "it takes only commands for data, like a proxy");
     }
 
     /** A data node that answers the watcher, but cannot be asked these questions. */

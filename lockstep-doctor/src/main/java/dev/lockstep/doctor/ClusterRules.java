@@ -5,7 +5,6 @@ import static dev.lockstep.doctor.Question.SETTINGS;
 import static dev.lockstep.doctor.Question.STATE;
 
 import dev.lockstep.doctor.Rule.Notes;
-import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.SlotRange;
@@ -32,9 +31,8 @@ final class ClusterRules {
     private ClusterRules() {}
 
     /** Whether the deployment is a cluster whose shards are known. */
-    private static boolean isCluster(ObservedFacts facts) {
-        return facts.deployment().mode() == Deployment.Mode.CLUSTER
-                && facts.problem().isEmpty();
+    private static boolean hasKnownShards(ObservedFacts facts) {
+        return facts.isCluster() && facts.problem().isEmpty();
     }
 
     /** The command that settles the slots' owners. It waits for a node that hangs, and would give away the slots of a dead one. */
@@ -45,21 +43,18 @@ final class ClusterRules {
         return facts.servers()
                 .filter(server -> allAnswer)
                 .findFirst()
-                .map(server -> new Cure()
-                        .choice(
-                                "If no resharding is under way: this moves keys, and asks before it gives a slot without an owner to a node",
-                                facts.cli()
-                                        .cluster("fix "
-                                                + RedisCli.quoted(
-                                                        server.address().toString())))
-                        .toString())
+                .map(server -> Cure.ofChoice(
+                        "If no resharding is under way: this moves keys, and asks before it gives a slot without an owner to a node",
+                        facts.cli()
+                                .cluster("fix "
+                                        + RedisCli.quoted(server.address().toString()))))
                 .orElse(
                         "Start the nodes that do not answer, or have the others forget them (CLUSTER FORGET). Then ask again");
     }
 
     private static void uncovered(ObservedFacts facts, Notes notes) {
         List<SlotRange> missing = facts.topology().uncovered();
-        if (isCluster(facts) && !missing.isEmpty()) {
+        if (hasKnownShards(facts) && !missing.isEmpty()) {
             notes.error(
                     Place.CLUSTER,
                     "no shard owns slots " + SlotRange.text(missing),
@@ -112,7 +107,7 @@ final class ClusterRules {
         long owners = facts.topology().shards().stream()
                 .filter(shard -> !shard.slots().isEmpty())
                 .count();
-        if (isCluster(facts) && owners < MAJORITY_NEEDS) {
+        if (hasKnownShards(facts) && owners < MAJORITY_NEEDS) {
             notes.warn(
                     Place.CLUSTER,
                     "the cluster has too few primaries: " + owners + " own slots",
@@ -122,7 +117,7 @@ final class ClusterRules {
     }
 
     private static void nodeTimeout(ObservedFacts facts, Notes notes) {
-        if (facts.deployment().mode() != Deployment.Mode.CLUSTER) {
+        if (!facts.isCluster()) {
             return;
         }
         facts.servers().forEach(node -> {

@@ -14,6 +14,11 @@ final class Cure {
         return reply.replaceAll("\\p{Cc}+", " ");
     }
 
+    /** The text of a cure that is one {@link #choice} and nothing else. */
+    static String ofChoice(String cost, String commands) {
+        return new Cure().choice(cost, commands).toString();
+    }
+
     /** Adds a sentence, or lines for a shell that lose no data and change no limit, wherever a server dies among them. */
     Cure then(String text) {
         if (!text.isEmpty()) {

@@ -46,9 +46,7 @@ final class FailoverRules {
                             second.where(),
                             "replica " + second.where() + " says that it is a primary",
                             "Applications may write to either one. The one that is made a replica loses all that only it has",
-                            primary == null
-                                            || !rivals.contains(primary)
-                                            || facts.deployment().mode() == Deployment.Mode.CLUSTER
+                            primary == null || !rivals.contains(primary) || facts.isCluster()
                                     ? "If it lasts, see which of them has the data before you make the other one its replica"
                                     : new RivalPrimaries(facts, rivals).cure()));
         }
@@ -61,7 +59,7 @@ final class FailoverRules {
             ReplicationInfo leads = primary != null && says(primary, Role.PRIMARY)
                     ? primary.node().info()
                     : null;
-            if (primary == null || leads == null || facts.deployment().mode() == Deployment.Mode.CLUSTER) {
+            if (primary == null || leads == null || facts.isCluster()) {
                 continue;
             }
             for (Server replica : shard.replicas()) {
@@ -103,7 +101,7 @@ final class FailoverRules {
     }
 
     private static void nobodyMayTakeOver(ObservedFacts facts, Notes notes) {
-        boolean cluster = facts.deployment().mode() == Deployment.Mode.CLUSTER;
+        boolean cluster = facts.isCluster();
         if (facts.deployment().mode() == Deployment.Mode.STANDALONE) {
             return;
         }

@@ -61,11 +61,8 @@ final class LossRules {
             String matters = "If it died now, the last " + Server.bytes(least)
                     + " that it has acknowledged would be lost, or more";
             String cure = "For writes that must not be lost, use Durability.replicas(1) or WAIT";
-            if (soonest >= LATE_SECONDS) {
-                notes.warn(primary.where(), String.join("; ", replicas), matters, cure);
-            } else {
-                notes.note(primary.where(), String.join("; ", replicas), matters, cure);
-            }
+            Severity severity = soonest >= LATE_SECONDS ? Severity.WARN : Severity.NOTE;
+            notes.add(severity, primary.where(), String.join("; ", replicas), matters, cure);
         });
     }
 
@@ -81,7 +78,7 @@ final class LossRules {
             }
             String seen = "primary " + primary.where() + " has no replica online";
             String matters = "When it dies, no replica takes over, and what its disk does not hold is gone";
-            String line = facts.deployment().mode() == Deployment.Mode.CLUSTER
+            String line = facts.isCluster()
                     ? facts.cli()
                             .cluster("add-node NEW_HOST:6379 "
                                     + RedisCli.quoted(primary.address().toString()) + " --cluster-slave")
@@ -91,16 +88,10 @@ final class LossRules {
                                     "REPLICAOF "
                                             + RedisCli.quoted(primary.address().host()) + " "
                                             + primary.address().port());
-            String cure = new Cure()
-                    .choice(
-                            "Start a server with the same settings, and put its address in here. It loses what keys it has",
-                            Promotion.addressed(facts, line))
-                    .toString();
-            if (alone) {
-                notes.note(primary.where(), seen, matters, cure);
-            } else {
-                notes.warn(primary.where(), seen, matters, cure);
-            }
+            String cure = Cure.ofChoice(
+                    "Start a server with the same settings, and put its address in here. It loses what keys it has",
+                    Promotion.addressed(facts, line));
+            notes.add(alone ? Severity.NOTE : Severity.WARN, primary.where(), seen, matters, cure);
         }
     }
 
@@ -162,11 +153,7 @@ final class LossRules {
                             "Start each server through guard.sh (docs/guard.md). No server shows that it is guarded, so then accept this finding with --accept empty-restart.\n"
                                     + "Or turn persistence on, which needs room on the disks, and a fork of each server.\n"
                                     + facts.targets(primary).set(TargetSettings.APPENDS);
-                    if (restarted) {
-                        notes.error(primary.where(), seen, matters, cure);
-                    } else {
-                        notes.warn(primary.where(), seen, matters, cure);
-                    }
+                    notes.add(restarted ? Severity.ERROR : Severity.WARN, primary.where(), seen, matters, cure);
                 });
     }
 
@@ -179,11 +166,9 @@ final class LossRules {
                         "primary " + primary.where() + " takes writes without any replica: min-replicas-to-write is 0",
                         "If it is cut off from its replicas, it still acknowledges writes, and all of"
                                 + " them are lost when it is replaced",
-                        new Cure()
-                                .choice(
-                                        "To refuse all writes whenever no replica is there",
-                                        primary.set(TargetSettings.NEEDED_REPLICAS, "1"))
-                                .toString()));
+                        Cure.ofChoice(
+                                "To refuse all writes whenever no replica is there",
+                                primary.set(TargetSettings.NEEDED_REPLICAS, "1"))));
     }
 
     private static void backlogSmall(ObservedFacts facts, Notes notes) {
@@ -213,7 +198,7 @@ final class LossRules {
                 ? "If its machine has " + Server.bytes(wanted) + " of memory to spare"
                 : "The backlog counts towards maxmemory. Raise that by " + Server.bytes(wanted - present)
                         + " first, or this evicts keys or stops writes";
-        return new Cure().choice(cost, larger).toString();
+        return Cure.ofChoice(cost, larger);
     }
 
     private static void replicaBufferSmall(ObservedFacts facts, Notes notes) {
@@ -234,14 +219,10 @@ final class LossRules {
                                 + " a second",
                         "A replica that copies everything for longer than " + bytes / Math.max(1, primary.written())
                                 + " s is disconnected, and starts again endlessly",
-                        new Cure()
-                                .choice(
-                                        "If its machine has " + Server.bytes(wanted)
-                                                + " of memory to spare for each replica",
-                                        primary.set(
-                                                "client-output-buffer-limit",
-                                                "replica " + Server.megabytes(wanted) + " 0 0"))
-                                .toString());
+                        Cure.ofChoice(
+                                "If its machine has " + Server.bytes(wanted) + " of memory to spare for each replica",
+                                primary.set(
+                                        "client-output-buffer-limit", "replica " + Server.megabytes(wanted) + " 0 0")));
             }
         });
     }

@@ -1,6 +1,5 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.internal.ProblemText;
@@ -110,7 +109,7 @@ final class OutageCures {
     }
 
     private static String promote(ObservedFacts facts, Server best, List<Server> replicas) {
-        if (facts.deployment().mode() == Deployment.Mode.CLUSTER) {
+        if (facts.isCluster()) {
             List<ShardServers> voters = facts.shards().stream()
                     .filter(shard -> !shard.shard().slots().isEmpty())
                     .toList();

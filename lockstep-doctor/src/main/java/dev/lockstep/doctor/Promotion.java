@@ -18,11 +18,9 @@ final class Promotion {
     static String addressed(ObservedFacts facts, String lines) {
         return !facts.isTranslated()
                 ? lines
-                : new Cure()
-                        .choice(
-                                "The URI translates addresses. After REPLICAOF and PUBLISH, put in those by which the servers reach each other",
-                                lines)
-                        .toString();
+                : Cure.ofChoice(
+                        "The URI translates addresses. After REPLICAOF and PUBLISH, put in those by which the servers reach each other",
+                        lines);
     }
 
     /** Has a server follow another one, which replaces its data. */

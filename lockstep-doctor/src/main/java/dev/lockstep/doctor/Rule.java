@@ -6,6 +6,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 
 /**
@@ -16,24 +17,19 @@ import java.util.stream.Stream;
  *     by their {@code seen} alone, which therefore names the server
  * @param settles whether its findings are only notes while a server of the shard has just started, and may still be catching up
  * @param needs the questions that a server must have answered to be checked. With no needs, every server is checked
+ * @param look compares the facts with what is safe, and notes what is not
  */
-record Rule(String code, boolean passing, boolean settles, Set<Question> needs, Look look) {
+record Rule(String code, boolean passing, boolean settles, Set<Question> needs, BiConsumer<ObservedFacts, Notes> look) {
 
     private static final Set<String> OF_A_FAILING_COPY = Set.of("replica-down", "replica-behind");
 
-    /** Compares the facts with what is safe, and notes what is not. */
-    @FunctionalInterface
-    interface Look {
-        void at(ObservedFacts facts, Notes notes);
-    }
-
     /** A rule about how a deployment is set up. */
-    static Rule of(String code, Set<Question> needs, Look look) {
+    static Rule of(String code, Set<Question> needs, BiConsumer<ObservedFacts, Notes> look) {
         return new Rule(code, false, false, needs, look);
     }
 
     /** A rule about what is wrong at present. */
-    static Rule now(String code, Set<Question> needs, Look look) {
+    static Rule now(String code, Set<Question> needs, BiConsumer<ObservedFacts, Notes> look) {
         return new Rule(code, true, false, needs, look);
     }
 
@@ -100,7 +96,7 @@ record Rule(String code, boolean passing, boolean settles, Set<Question> needs, 
 
     private List<Finding> findings(ObservedFacts facts) {
         List<Finding> findings = new ArrayList<>();
-        look.at(facts.answering(needs), new Notes(code, findings));
+        look.accept(facts.answering(needs), new Notes(code, findings));
         if (settles) {
             findings.replaceAll(finding -> isOnItsWay(finding, facts) ? finding.asNote() : finding);
         }

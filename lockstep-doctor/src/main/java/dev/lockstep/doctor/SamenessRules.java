@@ -221,11 +221,8 @@ final class SamenessRules {
                             "primary " + primary.where() + " has other code in the function library " + name + " than "
                                     + holder.where(),
                             matters,
-                            new Cure()
-                                    .choice(
-                                            "You must decide which is newer. To lose this server's code",
-                                            copy + " REPLACE")
-                                    .toString());
+                            Cure.ofChoice(
+                                    "You must decide which is newer. To lose this server's code", copy + " REPLACE"));
                 }
             }
         });

@@ -83,11 +83,9 @@ final class SentinelRules {
         String reset = facts.electorate().silent() == 0 ? reset(facts) : "";
         return reset.isEmpty()
                 ? "If it is gone for good, ask again when the primary and all sentinels answer: only then can they safely forget it"
-                : new Cure()
-                        .choice(
-                                "If it is gone for good, have the sentinels forget all that does not answer, one after the other. A former primary that comes back after that stays a second primary",
-                                reset)
-                        .toString();
+                : Cure.ofChoice(
+                        "If it is gone for good, have the sentinels forget all that does not answer, one after the other. A former primary that comes back after that stays a second primary",
+                        reset);
     }
 
     /** The lines that reset the sentinels that answer; empty while the primary does not. */
@@ -200,11 +198,9 @@ final class SentinelRules {
                     Place.SENTINELS,
                     "it is not known whether the sentinels can write their configuration files",
                     "One that cannot names an old primary after its restart, or does not start",
-                    new Cure()
-                            .choice(
-                                    "To have each one write its file, over any edits by hand. It answers with an error if it cannot (Redis 6.2 only logs that)",
-                                    lines)
-                            .toString());
+                    Cure.ofChoice(
+                            "To have each one write its file, over any edits by hand. It answers with an error if it cannot (Redis 6.2 only logs that)",
+                            lines));
         }
     }
 

@@ -6,7 +6,6 @@ import static dev.lockstep.doctor.Question.SETTINGS;
 
 import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.doctor.internal.NoPrimary;
-import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.Keyspace;
 import dev.lockstep.topology.internal.ProblemText;
@@ -68,7 +67,7 @@ final class ServingRules {
             if (primary != null && primary.node().reachable()) {
                 continue;
             }
-            boolean cluster = facts.deployment().mode() == Deployment.Mode.CLUSTER;
+            boolean cluster = facts.isCluster();
             boolean empty = shard.shard().slots().isEmpty();
             String whose = !cluster
                     ? ""
@@ -196,11 +195,9 @@ final class ServingRules {
                         server.where(),
                         server.where() + " is nearly out of connections: " + now + " of " + most + " are in use",
                         "Soon it takes no more: neither applications, nor replicas, nor sentinels",
-                        new Cure()
-                                .choice(
-                                        "Find the clients that open so many (CLIENT LIST). Or, to double the limit",
-                                        server.set("maxclients", String.valueOf(2 * most)))
-                                .toString());
+                        Cure.ofChoice(
+                                "Find the clients that open so many (CLIENT LIST). Or, to double the limit",
+                                server.set("maxclients", String.valueOf(2 * most))));
             }
         });
     }

@@ -51,7 +51,7 @@ record TargetSettings(ShardServers shard) {
                 .map(server -> server.set(name, of(name, server)))
                 .collect(Collectors.joining("\n"));
         String cost = CHOICES.get(name);
-        return cost == null ? lines : new Cure().choice(cost, lines).toString();
+        return cost == null ? lines : Cure.ofChoice(cost, lines);
     }
 
     /** The primary's maxmemory, or twice that if it is used up; {@code Long.MAX_VALUE} for no limit. */
@@ -72,18 +72,16 @@ record TargetSettings(ShardServers shard) {
     String sameMemory() {
         long wanted = memory();
         boolean none = wanted == Long.MAX_VALUE;
-        return new Cure()
-                .choice(
-                        none
-                                ? "If each machine has room for all data, to lift the limit, as on the primary"
-                                : "If each machine has " + Server.bytes(wanted)
-                                        + " for it, and the data needs no more, to give all servers that limit",
-                        shard.all()
-                                .filter(server -> server.info().values().containsKey("maxmemory")
-                                        || server.settings().values().containsKey("maxmemory"))
-                                .filter(server -> limit(server) != wanted)
-                                .map(server -> server.set("maxmemory", none ? "0" : Long.toString(wanted)))
-                                .collect(Collectors.joining("\n")))
-                .toString();
+        return Cure.ofChoice(
+                none
+                        ? "If each machine has room for all data, to lift the limit, as on the primary"
+                        : "If each machine has " + Server.bytes(wanted)
+                                + " for it, and the data needs no more, to give all servers that limit",
+                shard.all()
+                        .filter(server -> server.info().values().containsKey("maxmemory")
+                                || server.settings().values().containsKey("maxmemory"))
+                        .filter(server -> limit(server) != wanted)
+                        .map(server -> server.set("maxmemory", none ? "0" : Long.toString(wanted)))
+                        .collect(Collectors.joining("\n")));
     }
 }

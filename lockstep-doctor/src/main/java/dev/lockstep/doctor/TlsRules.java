@@ -3,7 +3,6 @@ package dev.lockstep.doctor;
 import static dev.lockstep.doctor.Question.SETTINGS;
 
 import dev.lockstep.doctor.Rule.Notes;
-import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import java.util.List;
 import java.util.Set;
@@ -51,7 +50,7 @@ final class TlsRules {
 
     /** Skips loopback addresses, whose traffic crosses no network. */
     private static void replicationInClear(ObservedFacts facts, Notes notes) {
-        boolean cluster = facts.deployment().mode() == Deployment.Mode.CLUSTER;
+        boolean cluster = facts.isCluster();
         String setting = cluster ? "tls-cluster" : "tls-replication";
         if (facts.deployment().tls() == null) {
             return;
@@ -70,13 +69,11 @@ final class TlsRules {
                                         .map(server -> server.address().toString())
                                         .collect(Collectors.joining(", ")),
                         "Applications use TLS, but the primary sends their writes to the replicas in clear text",
-                        new Cure()
-                                .choice(
-                                        cluster
-                                                ? "This cuts the node off until all nodes have it"
-                                                : "This cuts the replica off until it follows the TLS port of its primary",
-                                        clear.get(0).set(setting, "yes"))
-                                .toString());
+                        Cure.ofChoice(
+                                cluster
+                                        ? "This cuts the node off until all nodes have it"
+                                        : "This cuts the replica off until it follows the TLS port of its primary",
+                                clear.get(0).set(setting, "yes")));
             }
         }
     }
