@@ -63,7 +63,7 @@ record Alarm(int schemaVersion, Instant at, String status, String name, String s
         if (accepted.stream().anyMatch(other -> other.identity().equals(issue.identity()))) {
             return of(now, RESOLVED, name, "accepted", issue, issue.seen());
         }
-        return issue.code().equals("data-lost")
+        return issue.isLoss()
                 ? of(
                         now,
                         RESOLVED,

@@ -16,34 +16,41 @@ final class FollowedBackup {
     /** A network file system may never answer. */
     static final long PATIENCE = 60_000;
 
-    private final String name;
+    final String name;
     private final String folder;
     private final Supplier<BackupReport> reader;
     private @Nullable CompletableFuture<BackupReport> look;
     private long askedAt;
-    private BackupView view;
+    private BackupReport report;
+    private boolean examined;
+    private List<Issue> issues;
 
     FollowedBackup(String name, WatchSettings.Backup backup, List<Issue> stored) {
         this.name = name;
         this.folder = backup.folder().toAbsolutePath().toString();
         this.reader = backup.reader();
-        this.view = new BackupView(
-                name,
-                folder,
-                Issue.health(Issue.worst(stored)),
-                false,
-                null,
-                null,
-                null,
-                null,
-                null,
-                null,
-                stored,
-                List.of());
+        this.report = new BackupReport(folder, null, null, null, null, null, null, List.of());
+        this.issues = stored;
     }
 
-    BackupView view() {
-        return view;
+    List<Issue> issues() {
+        return issues;
+    }
+
+    BackupView view(Verdict verdict) {
+        return new BackupView(
+                name,
+                folder,
+                verdict.health(),
+                examined,
+                report.deployment(),
+                report.oldest(),
+                report.latest(),
+                report.bytes(),
+                report.gaps(),
+                report.upload(),
+                verdict.findings(),
+                verdict.accepted());
     }
 
     void duty(Executor threads, long now) {
@@ -62,20 +69,9 @@ final class FollowedBackup {
         }
     }
 
-    private void show(BackupReport report, long now) {
-        List<Issue> issues = Issue.following(view.findings(), report.findings(), now);
-        view = new BackupView(
-                name,
-                folder,
-                Issue.health(Issue.worst(issues)),
-                true,
-                report.deployment(),
-                report.oldest(),
-                report.latest(),
-                report.bytes(),
-                report.gaps(),
-                report.upload(),
-                issues,
-                List.of());
+    private void show(BackupReport latest, long now) {
+        report = latest;
+        examined = true;
+        issues = Issue.following(issues, latest.findings(), now);
     }
 }

@@ -17,6 +17,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** The past of one deployment: the states of its nodes, its events, its lag and its data. Bounded by time and by count. Thread-safe. */
 final class History {
@@ -79,7 +80,10 @@ final class History {
     private final List<Event> events;
     private final Map<Range, Deque<Lag>> lag = new EnumMap<>(Range.class);
     private final List<Event> untold = new ArrayList<>();
-    private Totals totals = Totals.NONE;
+    private long failovers;
+    private long fullCopies;
+    private long dataLosses;
+    private @Nullable Long lastOutageMillis;
     private long eventChanges;
 
     History(Saved saved) {
@@ -163,7 +167,9 @@ final class History {
         events.add(event);
         untold.add(event);
         events.sort(Comparator.comparing(Event::at));
-        totals = totals.and(event);
+        failovers += event.former() != null ? 1 : 0;
+        fullCopies += event.kind().equals(Event.FULL_COPY) ? 1 : 0;
+        dataLosses += event.kind().equals(Loss.CODE) ? 1 : 0;
         eventChanges++;
     }
 
@@ -181,11 +187,12 @@ final class History {
     }
 
     synchronized void outage(long millis) {
-        totals = totals.withOutage(millis);
+        lastOutageMillis = Math.max(0, millis);
     }
 
     synchronized Totals totals() {
-        return totals.withFullCopies(data.fullCopies());
+        // A short full copy falls between two polls of its replica, but its primary counts it.
+        return new Totals(failovers, Math.max(fullCopies, data.fullCopies()), dataLosses, lastOutageMillis);
     }
 
     /** Grows with each new or corrected event. */

@@ -232,8 +232,7 @@ public final class Watch implements AutoCloseable {
                         .map(view -> view.with(raiseAlarms(view.name(), view.findings(), now)))
                         .toList(),
                 backups.stream()
-                        .map(FollowedBackup::view)
-                        .map(view -> view.with(raiseAlarms(view.name(), view.findings(), now)))
+                        .map(backup -> backup.view(raiseAlarms(backup.name, backup.issues(), now)))
                         .toList(),
                 now));
     }

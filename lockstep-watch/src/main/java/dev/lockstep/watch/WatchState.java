@@ -89,28 +89,7 @@ record WatchState(
             long failovers,
             long fullCopies,
             long dataLosses,
-            @Nullable Long lastOutageMillis) {
-
-        static final Totals NONE = new Totals(0, 0, 0, null);
-
-        Totals and(Event event) {
-            boolean changed = event.former() != null;
-            return new Totals(
-                    failovers + (changed ? 1 : 0),
-                    fullCopies + (event.kind().equals(Event.FULL_COPY) ? 1 : 0),
-                    dataLosses + (event.kind().equals(Loss.CODE) ? 1 : 0),
-                    lastOutageMillis);
-        }
-
-        Totals withOutage(long millis) {
-            return new Totals(failovers, fullCopies, dataLosses, Math.max(0, millis));
-        }
-
-        /** A short full copy falls between two polls of its replica, but its primary counts it. */
-        Totals withFullCopies(long counted) {
-            return new Totals(failovers, Math.max(fullCopies, counted), dataLosses, lastOutageMillis);
-        }
-    }
+            @Nullable Long lastOutageMillis) {}
 
     /**
      * One running copy.
@@ -149,22 +128,5 @@ record WatchState(
             @Nullable Integer gaps,
             BackupReport.@Nullable Upload upload,
             List<Issue> findings,
-            List<Accepted> accepted) {
-
-        BackupView with(Verdict verdict) {
-            return new BackupView(
-                    name,
-                    folder,
-                    verdict.health(),
-                    examined,
-                    deployment,
-                    oldest,
-                    latest,
-                    bytes,
-                    gaps,
-                    upload,
-                    verdict.findings(),
-                    verdict.accepted());
-        }
-    }
+            List<Accepted> accepted) {}
 }

@@ -26,6 +26,10 @@ class FollowedBackupTest {
                 Instant.now());
     }
 
+    private static WatchState.BackupView view(FollowedBackup backup) {
+        return backup.view(new Verdict(backup.issues(), List.of()));
+    }
+
     @Test
     void aFolderThatDoesNotAnswerIsAskedOnceAndReported() {
         List<Runnable> asked = new ArrayList<>();
@@ -33,14 +37,14 @@ class FollowedBackupTest {
 
         backup.duty(asked::add, START);
         backup.duty(asked::add, START + FollowedBackup.PATIENCE - 1);
-        assertThat(backup.view().examined()).isFalse();
+        assertThat(view(backup).examined()).isFalse();
         backup.duty(asked::add, START + FollowedBackup.PATIENCE);
-        assertThat(Watching.codes(backup.view().findings())).containsExactly("backup-unreadable");
+        assertThat(Watching.codes(view(backup).findings())).containsExactly("backup-unreadable");
 
         assertThat(asked).hasSize(1);
         asked.get(0).run();
         backup.duty(asked::add, START + FollowedBackup.PATIENCE + 1);
-        assertThat(backup.view().health()).isEqualTo("ok");
+        assertThat(view(backup).health()).isEqualTo("ok");
     }
 
     @Test
