@@ -19,8 +19,7 @@ final class Conf {
     private final List<Directive> directives = new ArrayList<>();
 
     Conf add(String name, String value) {
-        directives.add(new Directive(name, value, value));
-        return this;
+        return place(name, value, value);
     }
 
     /** A directive whose value differs from one server to another, such as the port. */
@@ -34,8 +33,7 @@ final class Conf {
     }
 
     Conf secret(String name, String value) {
-        directives.add(new Directive(name, value, "***"));
-        return this;
+        return place(name, value, "***");
     }
 
     /** A directive that says what the server would do anyway, for the reader of the file. */

@@ -30,7 +30,7 @@ final class EndpointRelay implements Passage {
             throws IOException {
         this.proxy = proxy;
         this.nextServer = nextServer;
-        this.outlivesServer = rules.keepsConnections();
+        this.outlivesServer = rules.keepsConnections;
         this.server = nextServer.get();
         this.caller = new FrameChannel(socket, FrameReader.ofRequests(), proxy.selector(), this);
         this.conversation = new Conversation(rules, caller::send, this::toServer);

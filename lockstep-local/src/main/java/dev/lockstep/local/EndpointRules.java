@@ -51,10 +51,6 @@ final class EndpointRules implements AutoCloseable {
                 || !infoChanges.isEmpty();
     }
 
-    boolean keepsConnections() {
-        return keepsConnections;
-    }
-
     Frame failure() {
         return Frame.error(failure);
     }

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -60,12 +61,8 @@ final class Foundry implements AutoCloseable {
         return startServer(name, fixedPort, deadline, ports -> sentinelConf(name, ports, primary));
     }
 
-    private interface ConfForPorts {
-        Conf at(Ports ports);
-    }
-
     /** Tries another port if a different process takes the free one first. */
-    private LocalServer startServer(String name, int fixedPort, Deadline deadline, ConfForPorts confForPorts) {
+    private LocalServer startServer(String name, int fixedPort, Deadline deadline, Function<Ports, Conf> confForPorts) {
         for (int tries = 1; ; tries++) {
             LocalServer server = newServer(name, fixedPort, confForPorts);
             try {
@@ -95,7 +92,7 @@ final class Foundry implements AutoCloseable {
         }
     }
 
-    private LocalServer newServer(String name, int fixedPort, ConfForPorts confForPorts) {
+    private LocalServer newServer(String name, int fixedPort, Function<Ports, Conf> confForPorts) {
         boolean sentinel = name.startsWith("sentinel");
         Ports ports = ports(name, fixedPort);
         Login login = sentinel ? plan.sentinelLogin() : plan.login();
@@ -103,7 +100,7 @@ final class Foundry implements AutoCloseable {
         boolean hurry = sentinel && plan.quickDemotion && !binary.isBefore7();
         List<List<String>> afterStart = hurry ? List.of(Sentinels.HURRY) : List.of();
         ServerSpec spec =
-                new ServerSpec(name, ports, endpoint, folder.resolve(name), confForPorts.at(ports), afterStart);
+                new ServerSpec(name, ports, endpoint, folder.resolve(name), confForPorts.apply(ports), afterStart);
         return new LocalServer(spec, binary, guardian, proxies(name, ports));
     }
 

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -114,7 +115,7 @@ public final class LocalDeployment implements AutoCloseable {
             }
         }
         if (plan.sentinels > 0) {
-            watchers.awaitComplete(plan.replicas, !plan.quickDemotion, deadline);
+            watchers.awaitComplete(plan.replicas, deadline);
         }
     }
 
@@ -168,29 +169,30 @@ public final class LocalDeployment implements AutoCloseable {
         return URLEncoder.encode(text, UTF_8).replace("+", "%20");
     }
 
-    private interface Shape {
-        String of(String secret);
+    /** What precedes the hosts in a URI; empty without a login. */
+    static String loginInUri(@Nullable Login login, UnaryOperator<String> shape) {
+        if (login == null) {
+            return "";
+        }
+        return (login.user() == null ? "" : encode(login.user())) + ":" + shape.apply(login.password()) + "@";
     }
 
-    private String uri(Shape shape) {
+    private String uri(UnaryOperator<String> shape) {
         boolean watched = plan.sentinels > 0;
         String scheme = (plan.tls ? "rediss" : "redis") + (watched ? "-sentinel" : plan.isCluster() ? "-cluster" : "");
-        Login login = plan.login();
-        String user = login == null || login.user() == null ? "" : encode(login.user());
-        String secret = login == null ? "" : user + ":" + shape.of(login.password()) + "@";
         String hosts = (watched ? sentinels.stream() : dataNodes.stream().limit(plan.isCluster() ? SEEDS : 1))
                 .map(s -> s.host() + ":" + s.port())
                 .collect(Collectors.joining(","));
         List<String> options = new ArrayList<>();
         if (watched && plan.sentinelPassword != null) {
-            options.add("sentinelPassword=" + shape.of(plan.sentinelPassword));
+            options.add("sentinelPassword=" + shape.apply(plan.sentinelPassword));
         }
         if (plan.tls) {
             options.add("caFile=" + encode(caFile().toString()));
         }
         return scheme
                 + "://"
-                + secret
+                + loginInUri(plan.login(), shape)
                 + hosts
                 + (options.isEmpty() ? "" : "?" + String.join("&", options))
                 + (watched ? "#" + plan.primaryName : "");
@@ -355,7 +357,7 @@ public final class LocalDeployment implements AutoCloseable {
         LocalServer replica = startNode(primary, 0, deadline);
         awaitReplicas(primary, List.of(replica), deadline);
         if (!sentinels.isEmpty()) {
-            watchers.awaitComplete((int) before + 1, !plan.quickDemotion, deadline);
+            watchers.awaitComplete((int) before + 1, deadline);
         }
         return replica;
     }
@@ -443,7 +445,7 @@ public final class LocalDeployment implements AutoCloseable {
             throw new LocalRedisException(primary + " still counts the dead " + replica);
         }
         if (!sentinels.isEmpty()) {
-            watchers.forget((int) onlineReplicas(primary), !plan.quickDemotion, deadline);
+            watchers.forget((int) onlineReplicas(primary), deadline);
         }
     }
 

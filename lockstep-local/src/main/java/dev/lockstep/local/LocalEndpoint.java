@@ -118,7 +118,7 @@ public final class LocalEndpoint implements AutoCloseable {
         accepted.incrementAndGet();
         return rules.readsCommands()
                 ? new EndpointRelay(caller, own, rules, this::nextServer)
-                : own.relay(caller, nextServer().port(), link);
+                : Relay.open(caller, nextServer().port(), link, own);
     }
 
     private LocalServer nextServer() {
@@ -143,10 +143,8 @@ public final class LocalEndpoint implements AutoCloseable {
      */
     public String uri() {
         LocalServer server = servers.get(0);
-        Login login = server.spec().endpoint().login();
-        String user = login == null || login.user() == null ? "" : LocalDeployment.encode(login.user());
-        String secret = login == null ? "" : user + ":" + LocalDeployment.encode(login.password()) + "@";
-        return (hasTls(server) ? "rediss://" : "redis://") + secret + this;
+        String login = LocalDeployment.loginInUri(server.spec().endpoint().login(), LocalDeployment::encode);
+        return (hasTls(server) ? "rediss://" : "redis://") + login + this;
     }
 
     /** The servers to which new connections go. */

@@ -95,10 +95,6 @@ public final class LocalServer {
         } catch (IOException e) {
             throw new LocalRedisException("Cannot write " + spec.confFile(), e);
         }
-        launch(deadline);
-    }
-
-    private void launch(Deadline deadline) {
         launch(deadline, List.of());
     }
 
@@ -197,7 +193,7 @@ public final class LocalServer {
      */
     public synchronized void restart() {
         kill();
-        launch(Deadline.in(LocalRedis.START_BOUND));
+        launch(Deadline.in(LocalRedis.START_BOUND), List.of());
     }
 
     /**
@@ -245,7 +241,7 @@ public final class LocalServer {
         } catch (IOException e) {
             throw new LocalRedisException("Cannot cut the AOF in " + spec.folder(), e);
         }
-        launch(Deadline.in(LocalRedis.START_BOUND));
+        launch(Deadline.in(LocalRedis.START_BOUND), List.of());
     }
 
     private void deleteData() throws IOException {

@@ -1,7 +1,7 @@
 package dev.lockstep.local;
 
 import java.io.IOException;
-import java.net.InetAddress;
+import java.nio.channels.SocketChannel;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -32,10 +32,7 @@ final class Network implements AutoCloseable {
     NodeProxy proxy(String thread, String server, int port, int target) {
         try {
             NodeProxy proxy = new NodeProxy(
-                    thread,
-                    port,
-                    (caller, own) -> own.relay(
-                            caller, target, linkOf(server, caller.socket().getInetAddress())));
+                    thread, port, (caller, own) -> Relay.open(caller, target, linkOf(server, caller), own));
             proxies.add(proxy);
             return proxy;
         } catch (IOException e) {
@@ -43,8 +40,9 @@ final class Network implements AutoCloseable {
         }
     }
 
-    private Link linkOf(String server, InetAddress caller) {
-        return link(namesByAddress.getOrDefault(caller.getHostAddress(), APPLICATION), server);
+    private Link linkOf(String server, SocketChannel caller) {
+        String address = caller.socket().getInetAddress().getHostAddress();
+        return link(namesByAddress.getOrDefault(address, APPLICATION), server);
     }
 
     /** The link between two names, in whichever order. */

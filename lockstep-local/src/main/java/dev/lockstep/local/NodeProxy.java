@@ -115,12 +115,6 @@ final class NodeProxy implements AutoCloseable {
         }
     }
 
-    /** Carries a caller's bytes to a port unchanged, under the faults of a link. For an {@link Opener}. */
-    Passage relay(SocketChannel caller, int target, Link link) throws IOException {
-        LinkConnection connection = new LinkConnection(link, caller.socket().getPort(), this);
-        return Relay.open(caller, target, selector, connection, this::forget);
-    }
-
     /** Only for the proxy's own thread, as are {@link #passages} and {@link #forget}. */
     Selector selector() {
         return selector;

@@ -4,37 +4,30 @@ import java.io.IOException;
 import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
-import java.nio.channels.Selector;
 import java.nio.channels.SocketChannel;
-import java.util.function.Consumer;
 
 /** One connection through a proxy: a caller, the server, and a flow of bytes each way. Used by one thread. */
 final class Relay implements Passage {
     private final SelectionKey caller;
     private final SelectionKey server;
     private final LinkConnection connection;
-    private final Consumer<Relay> onEnd;
+    private final NodeProxy proxy;
     private final Flow requests;
     private final Flow replies;
 
-    private Relay(
-            SocketChannel caller,
-            SocketChannel server,
-            Selector selector,
-            LinkConnection connection,
-            Consumer<Relay> onEnd)
+    private Relay(SocketChannel caller, SocketChannel server, LinkConnection connection, NodeProxy proxy)
             throws IOException {
         this.connection = connection;
-        this.onEnd = onEnd;
+        this.proxy = proxy;
         this.requests = new Flow(caller, server);
         this.replies = new Flow(server, caller);
-        this.caller = caller.register(selector, 0, this);
-        this.server = server.register(selector, SelectionKey.OP_CONNECT, this);
+        this.caller = caller.register(proxy.selector(), 0, this);
+        this.server = server.register(proxy.selector(), SelectionKey.OP_CONNECT, this);
     }
 
-    static Relay open(
-            SocketChannel caller, int target, Selector selector, LinkConnection connection, Consumer<Relay> onEnd)
-            throws IOException {
+    /** Carries a caller's bytes to a port unchanged, under the faults of a link. */
+    static Relay open(SocketChannel caller, int target, Link link, NodeProxy proxy) throws IOException {
+        LinkConnection connection = new LinkConnection(link, caller.socket().getPort(), proxy);
         SocketChannel server = SocketChannel.open();
         try {
             for (SocketChannel channel : new SocketChannel[] {caller, server}) {
@@ -42,18 +35,14 @@ final class Relay implements Passage {
                 channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
             }
             server.connect(PortLease.loopback(target));
-            Relay relay = new Relay(caller, server, selector, connection, onEnd);
-            connection.link().opened(connection);
+            Relay relay = new Relay(caller, server, connection, proxy);
+            link.opened(connection);
             return relay;
         } catch (IOException e) {
             caller.close();
             server.close();
             throw e;
         }
-    }
-
-    LinkConnection connection() {
-        return connection;
     }
 
     @Override
@@ -110,6 +99,6 @@ final class Relay implements Passage {
             }
         }
         connection.link().closed(connection);
-        onEnd.accept(this);
+        proxy.forget(this);
     }
 }

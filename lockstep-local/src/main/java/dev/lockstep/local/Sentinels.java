@@ -73,24 +73,24 @@ final class Sentinels {
     }
 
     /** Waits until every living Sentinel sees this many replicas in sync, and every other living Sentinel. */
-    void awaitComplete(int replicas, boolean calmAfterwards, Deadline deadline) {
+    void awaitComplete(int replicas, Deadline deadline) {
         List<LocalServer> alive = alive();
         tell(alive, HURRY);
         alive.forEach(sentinel -> awaitComplete(sentinel, replicas, alive.size() - 1, deadline));
-        if (calmAfterwards) {
+        if (!plan.quickDemotion) {
             tell(alive, CALM);
         }
     }
 
     /** Makes every living Sentinel forget what is gone; one after another, so that a majority always knows all. */
-    void forget(int replicasLeft, boolean calmAfterwards, Deadline deadline) {
+    void forget(int replicasLeft, Deadline deadline) {
         List<LocalServer> alive = alive();
         tell(alive, HURRY);
         for (LocalServer sentinel : alive) {
             sentinel.command("SENTINEL", "RESET", primaryName);
             awaitComplete(sentinel, replicasLeft, alive.size() - 1, deadline);
         }
-        if (calmAfterwards) {
+        if (!plan.quickDemotion) {
             tell(alive, CALM);
         }
     }

@@ -120,20 +120,21 @@ public final class SlotMove {
         BitSet importing = Cluster.movedBy(to, views);
         for (int slot : slots) {
             if (importing.get(slot) && from.equals(owners.get(slot))) {
-                nameNewSource(slot);
+                // The target refuses a new primary until it learns of the promotion over the cluster bus.
+                retryOn("not a master", () -> to.command("CLUSTER", "SETSLOT", "" + slot, "NODE", cluster.id(from)));
             }
         }
     }
 
-    /** Retries, because the target refuses a new primary until it learns of the promotion over the cluster bus. */
-    private void nameNewSource(int slot) {
+    /** Repeats a call for a few seconds, while the server's error has these words. */
+    private static void retryOn(String error, Runnable call) {
         Deadline deadline = Deadline.in(SERVICE_BOUND);
         while (true) {
             try {
-                to.command("CLUSTER", "SETSLOT", String.valueOf(slot), "NODE", cluster.id(from));
+                call.run();
                 return;
             } catch (LocalRedisException e) {
-                if (deadline.isOver() || !String.valueOf(e.getMessage()).contains("not a master")) {
+                if (deadline.isOver() || !String.valueOf(e.getMessage()).contains(error)) {
                     throw e;
                 }
                 LockSupport.parkNanos(POLL_NANOS);
@@ -231,23 +232,8 @@ public final class SlotMove {
                 }
                 migrate.add("KEYS");
                 keys.forEach(key -> migrate.add(String.valueOf(key)));
-                migrate(slot, migrate.toArray(String[]::new));
-            }
-        }
-
-        /** Retries on CLUSTERDOWN, because a cluster whose nodes briefly lost contact, as on a busy machine, is soon up again. */
-        private void migrate(int slot, String... command) {
-            Deadline deadline = Deadline.in(SERVICE_BOUND);
-            while (true) {
-                try {
-                    source.call(slot, command);
-                    return;
-                } catch (LocalRedisException e) {
-                    if (deadline.isOver() || !String.valueOf(e.getMessage()).contains("CLUSTERDOWN")) {
-                        throw e;
-                    }
-                    LockSupport.parkNanos(POLL_NANOS);
-                }
+                // A cluster whose nodes briefly lost contact, as on a busy machine, is soon up again.
+                retryOn("CLUSTERDOWN", () -> source.call(slot, migrate.toArray(String[]::new)));
             }
         }
 
