@@ -108,7 +108,7 @@ public final class Planner {
             this.others = others;
         }
 
-        public Plan plan(long sentAt) throws RetryLaterException, InterruptedException {
+        Plan plan(long sentAt) throws RetryLaterException, InterruptedException {
             for (int i = 0; i < unit.count(); i++) {
                 database = unit.database(i);
                 if (putsLargeValueInPlace(unit.command(i)) || computesFromOwnKeys(unit.command(i))) {
