@@ -317,7 +317,7 @@ public final class BackupFolder {
         }
     }
 
-    Path folder() {
+    public Path folder() {
         return folder;
     }
 

@@ -107,7 +107,7 @@ public final class BackupSupervisor {
         momentLog.close();
         BackupFolder backup = archive.read();
         backup.force(); // a recorder that has failed has not closed its increment
-        incidents.nameMomentsBefore(backup, archive.folder(), Instant.MAX, options.listener::warning);
+        incidents.nameMomentsBefore(backup, Instant.MAX, options.listener::warning);
         tidying.spare(recorders.runs(), backup.latestOf(archive.session()).isEmpty());
         tidying.tidy(closedFiles);
     }
@@ -142,7 +142,7 @@ public final class BackupSupervisor {
     private void closeAndNameMoments(BackupFolder backup, Instant now) throws InterruptedException {
         try {
             rotation.closeIfDue(backup, now);
-            incidents.nameMomentsBefore(backup, archive.folder(), now, options.listener::warning);
+            incidents.nameMomentsBefore(backup, now, options.listener::warning);
         } catch (IOException e) {
             if (Thread.interrupted()) {
                 throw new InterruptedException();

@@ -148,8 +148,7 @@ final class Incidents {
      * @param now {@link Instant#MAX} for all
      * @param warnings gets a text for each
      */
-    void nameMomentsBefore(BackupFolder backup, Path folder, Instant now, Consumer<String> warnings)
-            throws IOException {
+    void nameMomentsBefore(BackupFolder backup, Instant now, Consumer<String> warnings) throws IOException {
         List<Flush> flushed;
         List<Loss> lost;
         synchronized (this) {
@@ -173,7 +172,7 @@ final class Incidents {
                     flushed.stream().map(Flush::what).distinct().collect(Collectors.joining(". "))
                             + where(flushed, beforeFlush),
                     lostMost || (left >= 0 && 2 * left < beforeFlush.keys()));
-            add(backup, folder, flushed.get(0).command.toLowerCase(Locale.ROOT), beforeFlush, incident, warnings);
+            add(backup, flushed.get(0).command.toLowerCase(Locale.ROOT), beforeFlush, incident, warnings);
         } else if (!flushed.isEmpty()) {
             warnings.accept(flushed.get(0).what() + NO_MOMENT);
         }
@@ -185,7 +184,7 @@ final class Incidents {
                     && withKeys != null
                     && beforeFlush.keys() >= withKeys.keys() - withKeys.keys() / 10;
             if (withKeys != null && !isCoveredByFlush) {
-                add(backup, folder, "loss", withKeys, loss.incident, warnings);
+                add(backup, "loss", withKeys, loss.incident, warnings);
             } else if (withKeys == null) {
                 warnings.accept(loss.incident.what() + NO_MOMENT);
             }
@@ -237,7 +236,6 @@ final class Incidents {
 
     private static void add(
             BackupFolder backup,
-            Path folder,
             String kind,
             RecordedMoment moment,
             RecordedIncident incident,
@@ -245,7 +243,7 @@ final class Incidents {
             throws IOException {
         String name = MomentLog.nameOf("before-" + kind, incident.time());
         if (!backup.hasName(name)) {
-            MomentLog.addNamed(folder, name, moment, incident);
+            MomentLog.addNamed(backup.folder(), name, moment, incident);
         }
         String unpinned = backup.named().stream()
                 .filter(other -> incident.lostMost()

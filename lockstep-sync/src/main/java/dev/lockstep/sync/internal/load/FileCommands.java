@@ -6,10 +6,8 @@ import dev.lockstep.sync.internal.apply.Rehearsal;
 import dev.lockstep.sync.internal.apply.SnapshotWriter;
 import dev.lockstep.sync.internal.apply.TargetCommand;
 import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.key.SlotSets;
-import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.trouble.KeyDiffersException;
@@ -38,22 +36,13 @@ final class FileCommands implements AutoCloseable {
     private final Map<TargetNode, SnapshotWriter> writers = new HashMap<>();
     private long commandOffset;
 
-    /**
-     * @param rehearsal null to send the commands
-     * @param mayLackKeys whether the target may have evicted a key that a command needs
-     */
-    FileCommands(
-            TargetNodes primaries,
-            CopyContext context,
-            Selection selection,
-            FilePlanner planner,
-            @Nullable Rehearsal rehearsal,
-            boolean mayLackKeys) {
-        this.primaries = primaries;
+    FileCommands(FilePass.Target target, FilePlanner planner) {
+        this.primaries = target.primaries();
         this.planner = planner;
-        this.rehearsal = rehearsal;
-        this.mayLackKeys = mayLackKeys;
-        this.crossSlots = new CrossSlots(primaries, SlotSets::all, selection, context.libraries());
+        this.rehearsal = target.rehearsal();
+        this.mayLackKeys = target.mayLackKeys();
+        this.crossSlots = new CrossSlots(
+                primaries, SlotSets::all, target.selection(), target.context().libraries());
     }
 
     /**

@@ -1,5 +1,7 @@
 package dev.lockstep.sync.internal.load;
 
+import dev.lockstep.sync.internal.apply.SnapshotCopy;
+import dev.lockstep.sync.internal.apply.SnapshotKeys;
 import dev.lockstep.sync.internal.command.AllowedLosses;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
@@ -7,13 +9,17 @@ import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.file.DataFile;
 import dev.lockstep.sync.internal.file.SoundData;
 import dev.lockstep.sync.internal.file.SoundFile;
+import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetRefusedException;
+import dev.lockstep.sync.internal.rdb.ModuleData;
+import dev.lockstep.sync.internal.rdb.SnapshotBytes;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.StreamStopsException;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -68,7 +74,7 @@ final class FilePass {
         for (SoundFile file : server.files()) {
             if (file.hasSnapshot()) {
                 try {
-                    new SnapshotPass(target, expiries, libraries, progress).run(file);
+                    new SnapshotPass().run(file);
                 } catch (IOException e) {
                     throw DataFile.failure(file.file().path(), e);
                 }
@@ -89,8 +95,7 @@ final class FilePass {
                 expiries.keys(),
                 expiries.fields());
         long[] at = {file.snapshotEnd()};
-        try (FileCommands commands = new FileCommands(
-                target.primaries(), context, target.selection(), planner, target.rehearsal(), target.mayLackKeys())) {
+        try (FileCommands commands = new FileCommands(target, planner)) {
             ForeignWrites foreign = new ForeignWrites(target, commands, scripts);
             CommandWalk.run(file, (unit, index) -> {
                 try {
@@ -147,5 +152,79 @@ final class FilePass {
             rehearsal.needOnKeys("RENAME KEY", "MOVE 1");
         }
         return true;
+    }
+
+    /** The part of the pass that concerns one snapshot. */
+    private final class SnapshotPass implements SnapshotCopy.Watch {
+
+        private final CopyContext context = target.context();
+        private long at;
+
+        void run(SoundFile file) throws IOException, RetryLaterException, InterruptedException {
+            try {
+                copy(file.snapshot());
+                marked(file.snapshotEnd());
+            } catch (TargetRefusedException e) {
+                throw new OperatorNeededException(
+                        file.file().path() + " cannot be loaded at "
+                                + new SnapshotKeys(file.snapshot())
+                                        .refusalAt(e.place(), String.valueOf(e.getMessage())),
+                        e);
+            } catch (OperatorNeededException e) {
+                throw new OperatorNeededException(file.file().path() + " cannot be loaded. " + e.getMessage(), e);
+            }
+        }
+
+        private void copy(SnapshotBytes snapshot) throws IOException, RetryLaterException, InterruptedException {
+            SnapshotCopy copy = new SnapshotCopy(
+                    snapshot,
+                    target.primaries(),
+                    context.targetFormat(),
+                    context.databases(),
+                    target.selection(),
+                    context.losses(),
+                    context.leftOut());
+            copy.times(expiries::inSnapshot, expiries.areProvisional() ? expiries.fields() : null);
+            TargetCheck rehearsal = target.rehearsal();
+            if (rehearsal != null) {
+                copy.rehearse(rehearsal);
+            }
+            copy.run(0, this);
+            if (rehearsal != null) {
+                rehearsal.sourceUsed(copy.facts().number("used-mem", 0));
+            }
+            expiries.noteFields(copy.timedFields());
+            copy.facts().leftOut().forEach(type -> context.leftOut().accept(ModuleData.leftOut(type)));
+        }
+
+        @Override
+        public boolean present(int database, ByteBuffer name) {
+            DatabaseKey key = new DatabaseKey(database, name);
+            if (target.selection().databaseAtTarget(database) >= context.databases() && !key.isOwn()) {
+                throw new OperatorNeededException("The " + key + " has no place: the target has only "
+                        + (context.databases() == 1 ? "database 0" : context.databases() + " databases")
+                        + ". Choose with --databases and --map-database");
+            }
+            KeptKeys kept = target.kept();
+            return kept == null || !kept.skips(key);
+        }
+
+        @Override
+        public void library(byte @Nullable [] code) {
+            if (code != null) {
+                libraries.add(code);
+            }
+        }
+
+        @Override
+        public boolean takesLibrary() {
+            return false;
+        }
+
+        @Override
+        public void marked(long place) throws RetryLaterException, InterruptedException {
+            progress.advance(place - at);
+            at = place;
+        }
     }
 }

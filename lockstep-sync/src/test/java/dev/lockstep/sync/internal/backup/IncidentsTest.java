@@ -23,7 +23,7 @@ class IncidentsTest {
     Path folder;
 
     private List<BackupFolder.Named> name(Incidents incidents) throws IOException {
-        incidents.nameMomentsBefore(BackupFolder.open(folder), folder, Instant.MAX, warnings::add);
+        incidents.nameMomentsBefore(BackupFolder.open(folder), Instant.MAX, warnings::add);
         return BackupFolder.open(folder).named();
     }
 
