@@ -20,7 +20,6 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 
@@ -123,18 +122,10 @@ final class Expiries {
         }
         shiftMillis = asOf.isPresent() ? Math.max(0, wallClock.getAsLong() - asOf.getAsLong()) : 0;
         if (timedFields) {
-            walk(KeyWalk.of(primaries, SlotSets.all(), selection, this::settleFields), progress);
+            progress.follow(KeyWalk.of(primaries, SlotSets.all(), selection, this::settleFields));
         }
-        walk(
-                new Sweep(primaries, SlotSets.all(), selection)
-                        .times((database, key, time) -> settledTime(keys, database, key, time)),
-                progress);
-    }
-
-    private static void walk(KeyWalk walk, ProgressSink progress) throws RetryLaterException, InterruptedException {
-        while (walk.page()) {
-            progress.advance(0);
-        }
+        progress.follow(new Sweep(primaries, SlotSets.all(), selection)
+                .times((database, key, time) -> settledTime(keys, database, key, time)));
     }
 
     /** Looks at every hash, since commands may have renamed or copied those whose fields have provisional times. */
@@ -207,11 +198,6 @@ final class Expiries {
 
     private static List<Reply> ask(ServerConnection node, List<CommandWords> commands)
             throws RetryLaterException, InterruptedException {
-        List<CompletableFuture<Reply>> sent = commands.stream().map(node::send).toList();
-        List<Reply> replies = new ArrayList<>();
-        for (int i = 0; i < sent.size(); i++) {
-            replies.add(node.await(sent.get(i), commands.get(i)));
-        }
-        return replies;
+        return node.askIn(0, commands, error -> false);
     }
 }

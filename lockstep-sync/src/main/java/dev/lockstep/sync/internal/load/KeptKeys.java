@@ -46,9 +46,7 @@ final class KeptKeys {
                 SlotSets.all(),
                 context.selection(),
                 (primary, database, keys) -> keys.forEach(key -> present.add(database, ByteBuffer.wrap(key))));
-        while (walk.page()) {
-            progress.advance(0);
-        }
+        progress.follow(walk);
         for (SoundData server : servers) {
             for (SoundFile file : server.files()) {
                 CommandWalk.run(file, (unit, index) -> {

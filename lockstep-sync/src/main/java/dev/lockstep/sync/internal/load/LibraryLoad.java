@@ -172,10 +172,7 @@ final class LibraryLoad {
             // An application may have loaded one since the check, and so may an earlier attempt.
             for (byte[] code : wanted.values()) {
                 CommandWords restore = restore(List.of(code), policy);
-                Reply reply = node.askOrError(restore);
-                if (!(reply instanceof Reply.Failure failure && failure.text().contains("already exists"))) {
-                    node.accepted(reply, restore);
-                }
+                node.askIn(0, List.of(restore), error -> error.text().contains("already exists"));
             }
         }
     }

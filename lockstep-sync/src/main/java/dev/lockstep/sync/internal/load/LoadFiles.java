@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.file.SoundData;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.Stream;
 
 /** The files of a load, open from the search for damage to its end. Confined to one thread. */
 final class LoadFiles implements AutoCloseable {
@@ -29,24 +30,20 @@ final class LoadFiles implements AutoCloseable {
         }
     }
 
-    List<Path> damaged() {
-        return servers.stream()
-                .map(SoundData::damage)
-                .filter(Objects::nonNull)
-                .map(Damage::file)
-                .toList();
-    }
-
     List<SoundData> servers() {
         return servers;
     }
 
+    private Stream<Damage> found() {
+        return servers.stream().map(SoundData::damage).filter(Objects::nonNull);
+    }
+
+    List<Path> damaged() {
+        return found().map(Damage::file).toList();
+    }
+
     List<String> damage() {
-        return servers.stream()
-                .map(SoundData::damage)
-                .filter(Objects::nonNull)
-                .map(String::valueOf)
-                .toList();
+        return found().map(String::valueOf).toList();
     }
 
     long bytes() {

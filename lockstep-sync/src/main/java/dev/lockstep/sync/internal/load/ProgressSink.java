@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.load;
 
+import dev.lockstep.sync.internal.outlet.KeyWalk;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 
 /** Learns how far a load is, and ends it by throwing if it must not go on. */
@@ -8,4 +9,11 @@ interface ProgressSink {
 
     /** So many more bytes of the files are done; 0 for other work. */
     void advance(long bytes) throws RetryLaterException, InterruptedException;
+
+    /** Runs a walk to its end, and can end the load after each page. */
+    default void follow(KeyWalk walk) throws RetryLaterException, InterruptedException {
+        while (walk.page()) {
+            advance(0);
+        }
+    }
 }

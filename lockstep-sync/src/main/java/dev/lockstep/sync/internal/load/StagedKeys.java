@@ -111,9 +111,7 @@ final class StagedKeys {
             }
             unlinked[0] += commands.isEmpty() ? 0 : send(primary, commands);
         });
-        while (walk.page()) {
-            progress.advance(0);
-        }
+        progress.follow(walk);
         return unlinked[0];
     }
 
