@@ -52,7 +52,7 @@ public final class Archive implements AutoCloseable {
         BackupFolder before = BackupFolder.isOne(folder) ? BackupFolder.open(folder) : null;
         this.session = Serial.random(Math.max(
                 now.getEpochSecond(),
-                before == null ? 0 : before.highestNumber() + 2)); // RunIndex.handedAs needs one number below it
+                before == null ? 0 : before.files().highestNumber + 2)); // RunIndex.handedAs needs one number below it
         this.last = session;
         this.head = new FolderHead(
                 source.deployment,

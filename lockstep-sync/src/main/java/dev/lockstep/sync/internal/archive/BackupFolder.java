@@ -329,10 +329,6 @@ public final class BackupFolder {
         return files;
     }
 
-    long highestNumber() {
-        return files.highestNumber;
-    }
-
     Timeline timeline() {
         return timeline;
     }

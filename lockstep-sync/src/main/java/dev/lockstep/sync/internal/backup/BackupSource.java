@@ -53,8 +53,8 @@ public final class BackupSource implements AutoCloseable {
         return new MomentSource(source, clock);
     }
 
-    Recorders.Sources streams(Clock clock) {
-        return new PsyncSources(streams, options.psyncCommand, clock::millis)::of;
+    PsyncSources streams(Clock clock) {
+        return new PsyncSources(streams, options.psyncCommand, clock::millis);
     }
 
     TrueNames names() {

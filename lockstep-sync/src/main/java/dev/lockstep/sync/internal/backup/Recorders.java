@@ -2,9 +2,7 @@ package dev.lockstep.sync.internal.backup;
 
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.server.ShardNodes;
-import dev.lockstep.sync.internal.source.PsyncSource;
-import dev.lockstep.sync.internal.source.SourceListener;
-import dev.lockstep.sync.internal.spool.Spool;
+import dev.lockstep.sync.internal.source.PsyncSources;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Shard;
 import java.nio.file.Path;
@@ -22,11 +20,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Keeps a {@link Recorder} for each shard, and two while a new snapshot arrives, so that runs overlap. Confined to one thread. */
 final class Recorders {
-
-    /** Opens a replication connection to a shard. */
-    interface Sources {
-        PsyncSource open(String shard, Spool spool, SourceListener listener);
-    }
 
     /** Each snapshot costs the source a fork, and something may keep deleting the backup's files. */
     private static final Duration BETWEEN_REPAIRS = Duration.ofMinutes(10);
@@ -52,10 +45,10 @@ final class Recorders {
     }
 
     private final Recorder.Context context;
-    private final Sources sources;
+    private final PsyncSources sources;
     private final Map<String, Recording> recordings = new HashMap<>();
 
-    Recorders(Recorder.Context context, Sources sources) {
+    Recorders(Recorder.Context context, PsyncSources sources) {
         this.context = context;
         this.sources = sources;
     }
@@ -125,7 +118,7 @@ final class Recorders {
     }
 
     private Recorder start(Shard shard, int shardNumber, @Nullable Path run) {
-        return new Recorder(context, shardNumber, run, (spool, listener) -> sources.open(shard.name(), spool, listener))
+        return new Recorder(context, shardNumber, run, (spool, listener) -> sources.of(shard.name(), spool, listener))
                 .start();
     }
 

@@ -1,7 +1,6 @@
 package dev.lockstep.sync.internal.file;
 
 import dev.lockstep.sync.internal.command.CommandStream;
-import dev.lockstep.sync.internal.command.StreamBytes;
 import dev.lockstep.sync.internal.rdb.SnapshotBytes;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.io.BufferedInputStream;
@@ -27,7 +26,7 @@ import java.util.zip.ZipException;
 import org.jspecify.annotations.Nullable;
 
 /** The bytes of a file, unpacked if gzip has packed them. It needs no right to write, and no room on a disk. Thread-safe. */
-public final class DataFile implements SnapshotBytes, StreamBytes, AutoCloseable {
+public final class DataFile implements SnapshotBytes, AutoCloseable {
     /* Packed bytes can be read only from their beginning, and a large value is read several times. So each of these readings keeps a
      * cursor of its own, which goes on to the next large value. */
 
@@ -152,11 +151,6 @@ public final class DataFile implements SnapshotBytes, StreamBytes, AutoCloseable
         }
     }
 
-    @Override
-    public int read(long offset, ByteBuffer into, long waitNanos) throws IOException {
-        return Math.max(0, read(offset, into));
-    }
-
     /** So many bytes from a position on, or fewer if the file ends before. */
     public byte[] bytes(long position, int most) throws IOException {
         ByteBuffer bytes = ByteBuffer.allocate(most);
@@ -203,7 +197,7 @@ public final class DataFile implements SnapshotBytes, StreamBytes, AutoCloseable
                     }
                     // The JDK reads through a buffer outside the heap that is as large as the room, and keeps it.
                     into.limit(into.position() + (int) Math.min(Math.min(into.remaining(), CHUNK), to - offset));
-                    return read(offset, into, wait);
+                    return Math.max(0, read(offset, into));
                 },
                 from);
     }

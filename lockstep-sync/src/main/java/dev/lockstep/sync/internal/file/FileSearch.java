@@ -21,12 +21,10 @@ public final class FileSearch {
     private final Consumer<String> warnings;
     private final Consumer<String> missing;
 
-    /** @param warnings learns of the files that are passed over or missing */
-    public FileSearch(Consumer<String> warnings) {
-        this(warnings, warnings);
-    }
-
-    /** @param missing learns of the shards that a folder lists, but has no file of */
+    /**
+     * @param warnings learns of the files that are passed over
+     * @param missing learns of the shards that a folder lists, but has no file of
+     */
     public FileSearch(Consumer<String> warnings, Consumer<String> missing) {
         this.warnings = warnings;
         this.missing = missing;

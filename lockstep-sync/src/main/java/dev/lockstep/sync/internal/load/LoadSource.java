@@ -25,7 +25,7 @@ public interface LoadSource {
         return warnings -> paths.stream()
                 .flatMap(path -> BackupFolder.isOne(path)
                         ? new MomentChoice(BackupFolder.open(path), false).latest().files(warnings).stream()
-                        : new FileSearch(warnings).at(path).stream())
+                        : new FileSearch(warnings, warnings).at(path).stream())
                 .toList();
     }
 }

@@ -85,7 +85,7 @@ class ServerFilesTest {
         assertThat(missing()).singleElement().asString().contains("10.0.0.1:7000 with 200 slots", id(0) + ".rdb");
 
         List<String> warnings = new ArrayList<>();
-        assertThat(new FileSearch(warnings::add).at(folder))
+        assertThat(new FileSearch(warnings::add, warnings::add).at(folder))
                 .as("a load goes on")
                 .hasSize(2);
         assertThat(warnings).isEqualTo(missing());
