@@ -18,6 +18,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.channel.EventLoop;
 import java.io.IOException;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -51,40 +52,12 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
     private static final int FIRST_ACKNOWLEDGEMENTS = 20;
     private static final int FIRST_ACKNOWLEDGEMENT_MILLIS = 50;
 
-    /** The source that opened the connection. */
-    interface Owner {
-        boolean isCurrent(PsyncConnection connection);
-
-        void setState(SourceState state);
-
-        /** Whether a node answers other connections; must not block. */
-        boolean answersOthers(NodeAddress node);
-
-        /** As {@link PsyncSource.Nodes#hasLeft}. */
-        boolean hasLeft(NodeAddress node);
-
-        /** The connection works, so the next attempt need not wait long. */
-        void resetBackoff();
-
-        /** The node did not accept the connection; another attempt may follow. */
-        void refused(String why);
-
-        /** The connection ended after it was accepted; another attempt follows. */
-        void lost(String why);
-
-        /** Ends the connection, and receives nothing for a while. */
-        void pause(String why, boolean full);
-
-        /** Ends the connection for good. */
-        void stop(String why);
-    }
-
     private final NodeAddress node;
     private final EventLoop loop;
     private final Spool spool;
     private final SourceSettings settings;
     private final SourceListener listener;
-    private final Owner owner;
+    private final PsyncSource owner;
     private final PsyncDecoder decoder = new PsyncDecoder(this);
     private @Nullable ServerLink link;
     private @Nullable Generation generation;
@@ -102,7 +75,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
             Spool spool,
             SourceSettings settings,
             SourceListener listener,
-            Owner owner) {
+            PsyncSource owner) {
         this.node = node;
         this.loop = loop;
         this.spool = spool;
@@ -166,11 +139,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
     }
 
     private ServerLink link() {
-        ServerLink opened = link;
-        if (opened == null) {
-            throw new IllegalStateException("Not connected");
-        }
-        return opened;
+        return Objects.requireNonNull(link, "Not connected");
     }
 
     private void psync() {
@@ -215,7 +184,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         copying = true;
         Generation begun = spool.beginCopy(history, offset);
         generation = begun;
-        owner.setState(new SourceState.Copying(node, begun));
+        owner.setState(new SourceState.Copying());
         listener.copyBegan(begun, before, node, why);
     }
 
@@ -228,11 +197,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
     }
 
     private SnapshotFile snapshot() {
-        SnapshotFile file = generation().snapshot();
-        if (file == null) {
-            throw new IllegalStateException("The snapshot was let go of while it arrived");
-        }
-        return file;
+        return Objects.requireNonNull(generation().snapshot(), "The snapshot was let go of while it arrived");
     }
 
     @Override
@@ -277,7 +242,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
                 .connected(current.end(), written, settings.wallClock().getAsLong());
         copying = false;
         streaming = true;
-        owner.setState(new SourceState.Streaming(node, current));
+        owner.setState(new SourceState.Streaming(current));
         acknowledgeRepeatedly(FIRST_ACKNOWLEDGEMENTS);
     }
 
@@ -318,7 +283,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
             return;
         }
         // A detached replica goes on sending pings, but none of the shard's writes.
-        ticksDetached = owner.hasLeft(node) ? ticksDetached + 1 : 0;
+        ticksDetached = owner.nodes().hasLeft(node) ? ticksDetached + 1 : 0;
         if (ticksDetached >= MOST_TICKS_DETACHED) {
             lost(node + " no longer follows the primary of its shard");
             return;
@@ -339,7 +304,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
             return settings.silence().toMillis() + " ms";
         }
         // A frozen server closes no connection. A healthy one may be silent for repl-ping-replica-period, 10 s.
-        return silentTicks >= FEW_SILENT_TICKS && !owner.answersOthers(node)
+        return silentTicks >= FEW_SILENT_TICKS && !owner.nodes().answers(node)
                 ? millis + " ms, and answers nobody else"
                 : null;
     }

@@ -46,59 +46,7 @@ public final class PsyncSource implements AutoCloseable {
     private final SourceSettings settings;
     private final SourceListener listener;
 
-    private volatile SourceState state = new SourceState.Connecting(0, "");
-
-    private final PsyncConnection.Owner owner = new PsyncConnection.Owner() {
-        @Override
-        public boolean isCurrent(PsyncConnection candidate) {
-            return candidate == connection;
-        }
-
-        @Override
-        public void setState(SourceState next) {
-            state = next;
-        }
-
-        @Override
-        public boolean answersOthers(NodeAddress node) {
-            return nodes.answers(node);
-        }
-
-        @Override
-        public boolean hasLeft(NodeAddress node) {
-            return nodes.hasLeft(node);
-        }
-
-        @Override
-        public void resetBackoff() {
-            failures = 0;
-        }
-
-        @Override
-        public void refused(String why) {
-            disconnect(why);
-            connectLater(why);
-            listener.refused(why);
-        }
-
-        @Override
-        public void lost(String why) {
-            disconnect(why);
-            connectLater(why);
-            listener.disconnected(why);
-        }
-
-        @Override
-        public void pause(String why, boolean full) {
-            disconnect(why);
-            waitForSpool(why, full);
-        }
-
-        @Override
-        public void stop(String why) {
-            PsyncSource.this.stop(why);
-        }
-    };
+    private volatile SourceState state = new SourceState.Connecting();
 
     // Confined to the event loop.
     private @Nullable PsyncConnection connection;
@@ -154,7 +102,39 @@ public final class PsyncSource implements AutoCloseable {
         }
     }
 
-    private void stop(String why) {
+    boolean isCurrent(PsyncConnection candidate) {
+        return candidate == connection;
+    }
+
+    void setState(SourceState next) {
+        state = next;
+    }
+
+    Nodes nodes() {
+        return nodes;
+    }
+
+    /** The connection works, so the next attempt need not wait long. */
+    void resetBackoff() {
+        failures = 0;
+    }
+
+    /** No node accepted the connection; another attempt follows. */
+    void refused(String why) {
+        disconnect(why);
+        connectLater();
+        listener.refused(why);
+    }
+
+    /** The connection ended after it was accepted; another attempt follows. */
+    void lost(String why) {
+        disconnect(why);
+        connectLater();
+        listener.disconnected(why);
+    }
+
+    /** Ends the connection for good. */
+    void stop(String why) {
         if (state instanceof SourceState.Stopped) {
             return;
         }
@@ -176,21 +156,19 @@ public final class PsyncSource implements AutoCloseable {
         if (state instanceof SourceState.Stopped) {
             return;
         }
-        if (state instanceof SourceState.Waiting waiting) {
-            state = new SourceState.Connecting(failures + 1, waiting.why());
-        }
+        state = new SourceState.Connecting();
         NodeAddress node;
         try {
             node = nodes.get();
         } catch (RuntimeException e) {
-            noNodeKnown(RetryLaterException.causes(e));
+            refused(RetryLaterException.causes(e));
             return;
         }
         if (node == null) {
-            noNodeKnown("no node of the shard is known to be reachable");
+            refused("no node of the shard is known to be reachable");
             return;
         }
-        PsyncConnection next = new PsyncConnection(node, loop, spool, settings, listener, owner);
+        PsyncConnection next = new PsyncConnection(node, loop, spool, settings, listener, this);
         connection = next;
         opener.open(loop, node, settings.name(), next).whenComplete((link, failure) -> {
             if (failure != null) {
@@ -201,13 +179,8 @@ public final class PsyncSource implements AutoCloseable {
         });
     }
 
-    private void noNodeKnown(String why) {
-        connectLater(why);
-        listener.refused(why);
-    }
-
-    private void connectLater(String last) {
-        state = new SourceState.Connecting(failures + 1, last);
+    private void connectLater() {
+        state = new SourceState.Connecting();
         long delay = settings.lastDelay().toNanos();
         if (failures < 20) {
             delay = Math.min(delay, settings.firstDelay().toNanos() << failures);
@@ -216,8 +189,10 @@ public final class PsyncSource implements AutoCloseable {
         loop.schedule(this::connect, delay, TimeUnit.NANOSECONDS);
     }
 
-    private void waitForSpool(String why, boolean full) {
-        state = new SourceState.Waiting(why);
+    /** Ends the connection, and receives nothing for a while. */
+    void pause(String why, boolean full) {
+        disconnect(why);
+        state = new SourceState.Waiting();
         if (full) {
             loop.schedule(this::connectIfRoom, settings.acknowledge().toNanos(), TimeUnit.NANOSECONDS);
         } else {

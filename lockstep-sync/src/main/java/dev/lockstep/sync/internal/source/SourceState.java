@@ -1,7 +1,6 @@
 package dev.lockstep.sync.internal.source;
 
 import dev.lockstep.sync.internal.spool.Generation;
-import dev.lockstep.topology.NodeAddress;
 
 /**
  * The state of a {@link PsyncSource}.
@@ -20,17 +19,17 @@ import dev.lockstep.topology.NodeAddress;
  */
 public sealed interface SourceState {
 
-    /** Looks for a node that accepts the connection. {@code last} describes the latest failure; empty before the first. */
-    record Connecting(int attempt, String last) implements SourceState {}
+    /** Looks for a node that accepts the connection. */
+    record Connecting() implements SourceState {}
 
     /** A snapshot is being prepared or received. */
-    record Copying(NodeAddress node, Generation generation) implements SourceState {}
+    record Copying() implements SourceState {}
 
     /** The stream arrives. */
-    record Streaming(NodeAddress node, Generation generation) implements SourceState {}
+    record Streaming(Generation generation) implements SourceState {}
 
     /** Receives nothing, on purpose. */
-    record Waiting(String why) implements SourceState {}
+    record Waiting() implements SourceState {}
 
     /** Has stopped for good. */
     record Stopped(String why) implements SourceState {}

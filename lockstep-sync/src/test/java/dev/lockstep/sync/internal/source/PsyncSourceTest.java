@@ -277,9 +277,7 @@ class PsyncSourceTest {
         try (Peer first = new Peer(command -> answer(command, copy("abc", "xy")));
                 Peer second = new Peer(command -> answer(command, "+CONTINUE\r\nz"));
                 Received received = receive(node::get, folder)) {
-            Received.until(
-                    "it waits for a node",
-                    () -> received.source.state().toString().contains("no node"));
+            Received.until("it waits for a node", () -> received.times("refused: no node") > 0);
             node.set(first.address());
             received.awaitTold("arrived", 1);
             node.set(second.address());
