@@ -8,7 +8,6 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** Reads ahead in a spool for the end of an import of whole slots. Keeps nothing of what it reads. Confined to one thread. */
@@ -18,30 +17,21 @@ final class ImportEnd {
     /** A replica that takes over ends its primary's import at once, if it does so at all. */
     private static final long AFTER_FAILOVER_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-    private final Generation generation;
-    private final ShardArrival source;
-    private final LongSupplier clock;
-    private final SlotTakeover.Copy copy;
-
-    ImportEnd(Generation generation, ShardArrival source, LongSupplier clock, SlotTakeover.Copy copy) {
-        this.generation = generation;
-        this.source = source;
-        this.clock = clock;
-        this.copy = copy;
-    }
+    private ImportEnd() {}
 
     /** @throws SlotsMovedException if the end will not arrive */
-    SlotImports.Outcome await(String name, Unit beginning)
+    static SlotImports.Outcome await(
+            String name, Unit beginning, Generation generation, CopySession session, SlotTakeover.Copy copy)
             throws RetryLaterException, InterruptedException, IOException {
         CommandStream ahead = new CommandStream(
                 generation.stream(), beginning.to(), beginning.databaseAfter(), CommandStream.MAX_BULK);
         String history = generation.historyAt(beginning.to());
         long read = beginning.to();
-        long checkedAt = clock.getAsLong();
+        long checkedAt = session.context().now();
         long sameHistoryAt = checkedAt;
         SlotImports.Outcome outcome = outcome(name, beginning);
         while (outcome == null) {
-            boolean wasFull = source.isSpoolFull();
+            boolean wasFull = session.source().isSpoolFull();
             Unit unit = ahead.next(POLL_NANOS);
             if (unit != null) {
                 read = unit.to();
@@ -49,7 +39,7 @@ final class ImportEnd {
             } else if (wasFull) {
                 throw new SlotsMovedException("the spool has no room for the slots that a shard imports at once");
             }
-            long now = clock.getAsLong();
+            long now = session.context().now();
             if (outcome == null && now - checkedAt >= POLL_NANOS) {
                 checkedAt = now;
                 copy.check();

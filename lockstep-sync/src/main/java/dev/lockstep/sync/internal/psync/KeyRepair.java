@@ -90,7 +90,7 @@ final class KeyRepair {
                 } else {
                     toRead.add(key);
                 }
-            } else if (!gate.takeover().takes(slot)) {
+            } else if (!gate.takeover().mine().takes(slot)) {
                 needNoRepair.add(key); // the stream of its new shard has brought the whole key
             }
         }

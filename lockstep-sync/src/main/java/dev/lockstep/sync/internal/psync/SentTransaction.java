@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.psync;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.apply.TargetCommand;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.SlotCheckpoint;
@@ -22,36 +23,39 @@ final class SentTransaction implements Consumer<Reply> {
      * If a command fails during EXEC, the others are still executed. Its keys then differ from the source's, and the checkpoint
      * does not show that. */
 
-    private static final byte[] MULTI = ascii("MULTI");
-    private static final byte[] EXEC = ascii("EXEC");
+    private static final CommandWords MULTI = CommandWords.of("MULTI");
+    private static final CommandWords EXEC = CommandWords.of("EXEC");
     private static final byte[] HSET = ascii("HSET");
     private static final byte[] SELECT = ascii("SELECT");
 
-    /** Receives the outcome, on the event loop. */
-    interface Outcome {
-        void committed(SentTransaction transaction);
-
-        /** A command has had another effect than at the source; called before the transaction's outcome. */
-        void differed(TargetCommand command, TargetCommand.Mismatch mismatch);
-
-        /** Nothing of it was executed. */
-        void refused(SentTransaction transaction, Reply.Failure why);
-
-        /** The transaction was executed, but a SELECT or the checkpoint failed. */
-        void diverged(SentTransaction transaction, String why);
-    }
+    /**
+     * How a transaction ended. It was committed if there is neither a refusal nor trouble.
+     *
+     * @param refusal why nothing of it was executed
+     * @param trouble it was executed, but a SELECT or the checkpoint failed
+     */
+    record Ending(
+            ApplyQueue.Transaction transaction,
+            Reply.@Nullable Failure refusal,
+            @Nullable String trouble) {}
 
     private final ApplyQueue.Transaction transaction;
-    private final Outcome outcome;
+    private final KeysInDoubt doubts;
+    private final Consumer<Ending> ended;
     private final int replies;
 
     // Confined to the event loop.
     private int received;
     private Reply.@Nullable Failure failure;
 
-    SentTransaction(ApplyQueue.Transaction transaction, Outcome outcome) {
+    /**
+     * @param doubts learns of each command that had another effect than at the source, before the transaction ends
+     * @param ended called on the event loop
+     */
+    SentTransaction(ApplyQueue.Transaction transaction, KeysInDoubt doubts, Consumer<Ending> ended) {
         this.transaction = transaction;
-        this.outcome = outcome;
+        this.doubts = doubts;
+        this.ended = ended;
         int count = 3;
         int database = 0;
         for (TargetCommand command : transaction.commands()) {
@@ -61,10 +65,6 @@ final class SentTransaction implements Consumer<Reply> {
         this.replies = count + (database == 0 ? 0 : 1);
     }
 
-    ApplyQueue.Transaction transaction() {
-        return transaction;
-    }
-
     /** How many replies there will be. */
     int replies() {
         return replies;
@@ -72,7 +72,7 @@ final class SentTransaction implements Consumer<Reply> {
 
     /** Appends the requests. The connection must have database 0 selected, and has it again afterwards. */
     void writeTo(ByteBuf out, OwnKeys own, byte[] field, long copyId) {
-        word(out, MULTI);
+        MULTI.writeTo(out);
         int database = 0;
         for (TargetCommand command : transaction.commands()) {
             if (command.database() != database) {
@@ -89,12 +89,7 @@ final class SentTransaction implements Consumer<Reply> {
         Resp.bulk(out, ascii(own.checkpoints(transaction.slot())));
         Resp.bulk(out, field);
         Resp.bulk(out, ascii(new SlotCheckpoint(copyId, transaction.end()).toString()));
-        word(out, EXEC);
-    }
-
-    private static void word(ByteBuf out, byte[] name) {
-        Resp.header(out, '*', 1);
-        Resp.bulk(out, name);
+        EXEC.writeTo(out);
     }
 
     private static void select(ByteBuf out, int database) {
@@ -111,20 +106,19 @@ final class SentTransaction implements Consumer<Reply> {
         if (++received < replies) {
             return;
         }
-        Reply.Failure why = failure;
-        if (why != null) {
-            outcome.refused(this, why);
+        if (failure != null) {
+            ended.accept(new Ending(transaction, failure, null));
         } else if (reply instanceof Reply.Many many) {
-            checkResults(many.elements());
+            ended.accept(new Ending(transaction, null, checkResults(many.elements())));
         } else {
-            outcome.refused(this, new Reply.Failure("ERR unexpected reply to EXEC: " + reply));
+            ended.accept(new Ending(transaction, new Reply.Failure("ERR unexpected reply to EXEC: " + reply), null));
         }
     }
 
-    private void checkResults(List<Reply> results) {
+    /** Reports the commands that differed, and returns what else went wrong; null if nothing did. */
+    private @Nullable String checkResults(List<Reply> results) {
         if (results.size() != replies - 2) {
-            outcome.diverged(this, "it had " + results.size() + " answers; expected " + (replies - 2));
-            return;
+            return "it had " + results.size() + " answers; expected " + (replies - 2);
         }
         String trouble = null;
         int at = 0;
@@ -136,16 +130,12 @@ final class SentTransaction implements Consumer<Reply> {
             }
             TargetCommand.Mismatch mismatch = command.mismatch(results.get(at++));
             if (mismatch != null) {
-                outcome.differed(command, mismatch);
+                doubts.report(command, mismatch);
             }
         }
         for (; at < results.size(); at++) {
             trouble = results.get(at) instanceof Reply.Failure why ? why.text() : trouble;
         }
-        if (trouble != null) {
-            outcome.diverged(this, trouble);
-        } else {
-            outcome.committed(this);
-        }
+        return trouble;
     }
 }

@@ -174,7 +174,7 @@ final class ShardCopy extends CopyThread {
                 record = store.record(shardNumber);
             }
             try {
-                resume(session, record, custody == null ? null : newGate(session, custody, nodes));
+                resume(session, record, nodes);
             } catch (DivergenceException e) {
                 diverged.compareAndSet(null, e.getMessage());
                 progress.phase(ShardRecord.Phase.DIVERGED);
@@ -196,15 +196,6 @@ final class ShardCopy extends CopyThread {
         }
     }
 
-    private ShardGate newGate(CopySession session, Custody custody, SourceNodes nodes) {
-        return new ShardGate(shardNumber, custody, nodes, source, progress, context::now, generation -> {
-            if (isStopped()) {
-                throw new RetryLaterException("it is being stopped");
-            }
-            session.check(generation);
-        });
-    }
-
     /** Marks the record as diverged, which forces a new full copy. */
     private void markDiverged(TargetStore store, ShardRecord record) throws RetryLaterException, InterruptedException {
         String why = String.valueOf(diverged.get());
@@ -218,8 +209,7 @@ final class ShardCopy extends CopyThread {
         LOG.warn("Source shard {} is copied anew: {}", shardNumber, why);
     }
 
-    /** @param gate null if the source has no slots */
-    private void resume(CopySession session, @Nullable ShardRecord latest, @Nullable ShardGate gate)
+    private void resume(CopySession session, @Nullable ShardRecord latest, SourceNodes nodes)
             throws RetryLaterException, InterruptedException, IOException {
         TargetStore store = session.store();
         ShardRecord stored = latest;
@@ -230,9 +220,7 @@ final class ShardCopy extends CopyThread {
             stored = store.watch(latest).check();
         }
         ShardRecordWriter recordWriter = new ShardRecordWriter(session, stored);
-        if (gate != null) {
-            gate.setRecordWriter(recordWriter);
-        }
+        ShardGate gate = custody == null ? null : new ShardGate(session, recordWriter, custody, nodes, this::isStopped);
         SlotTakeover takeover = gate == null || ownedSlots().isEmpty() ? null : gate.takeover();
         if (takeover != null && (stored == null || stored.phase() == ShardRecord.Phase.DIVERGED)) {
             takeover.checkSlotsStable(); // before the source makes a snapshot

@@ -2,14 +2,13 @@ package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.apply.Planner;
 import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.copier.ShardProgress;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.Objects;
-import java.util.function.LongSupplier;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,43 +17,29 @@ import org.jspecify.annotations.Nullable;
  */
 final class ShardGate implements SlotTakeover.Copy, SlotImports.Copy {
 
-    /** Throws if the shard's copy must stop. */
-    @FunctionalInterface
-    interface Check {
-        /** @param generation from which it copies; null if it has not begun */
-        void check(@Nullable Generation generation) throws RetryLaterException;
-    }
-
-    private final int shardNumber;
+    private final CopySession session;
+    private final ShardRecordWriter recordWriter;
     private final Custody custody;
     private final SlotTakeover takeover;
     private final SlotGate gate;
-    private final Check check;
-    private final ShardArrival source;
-    private final ShardProgress progress;
-    private final LongSupplier clock;
+    private final BooleanSupplier isStopped;
     private @Nullable Generation generation;
     private @Nullable StreamCopy copy;
     private @Nullable Planner planner;
     private @Nullable CatchUp catchUp;
-    private @Nullable ShardRecordWriter recordWriter;
 
     ShardGate(
-            int shardNumber,
+            CopySession session,
+            ShardRecordWriter recordWriter,
             Custody custody,
             SourceNodes nodes,
-            ShardArrival source,
-            ShardProgress progress,
-            LongSupplier clock,
-            Check check) {
-        this.progress = progress;
-        this.source = source;
-        this.clock = clock;
-        this.shardNumber = shardNumber;
+            BooleanSupplier isStopped) {
+        this.session = session;
+        this.recordWriter = recordWriter;
         this.custody = custody;
-        this.check = check;
-        this.takeover = new SlotTakeover(shardNumber, custody, nodes, clock, this);
-        this.gate = new SlotGate(shardNumber, custody, nodes, clock, takeover, new SlotImports(this));
+        this.isStopped = isStopped;
+        this.takeover = new SlotTakeover(session.shardNumber(), custody, nodes, session.context()::now, this);
+        this.gate = new SlotGate(session, custody, nodes, takeover, new SlotImports(this));
     }
 
     SlotGate gate() {
@@ -68,7 +53,7 @@ final class ShardGate implements SlotTakeover.Copy, SlotImports.Copy {
     @Override
     public SlotImports.Outcome outcome(String name, Unit beginning)
             throws RetryLaterException, InterruptedException, IOException {
-        return new ImportEnd(Objects.requireNonNull(generation), source, clock, this).await(name, beginning);
+        return ImportEnd.await(name, beginning, Objects.requireNonNull(generation), session, this);
     }
 
     @Override
@@ -78,11 +63,7 @@ final class ShardGate implements SlotTakeover.Copy, SlotImports.Copy {
 
     @Override
     public boolean has(int slot) {
-        return custody.holder(slot) == shardNumber;
-    }
-
-    void setRecordWriter(ShardRecordWriter recordWriter) {
-        this.recordWriter = recordWriter;
+        return custody.holder(slot) == session.shardNumber();
     }
 
     void setGeneration(Generation generation) {
@@ -97,18 +78,21 @@ final class ShardGate implements SlotTakeover.Copy, SlotImports.Copy {
 
     @Override
     public void check() throws RetryLaterException {
-        check.check(generation);
+        if (isStopped.getAsBoolean()) {
+            throw new RetryLaterException("it is being stopped");
+        }
+        session.check(generation);
         publish();
         if (copy != null && generation != null) {
             // The lag grows while the copy waits.
-            progress.stream(copy.heldUpTo(), copy.frontier(), generation.end(), copy.units());
+            session.progress().stream(copy.heldUpTo(), copy.frontier(), generation.end(), copy.units());
         }
     }
 
     /** Shows this copy's progress to the copies of the other shards. */
     void publish() {
         if (copy != null) {
-            custody.applied(shardNumber, copy.frontier(), recordWriter == null || !recordWriter.isLive());
+            custody.applied(session.shardNumber(), copy.frontier(), !recordWriter.isLive());
         }
     }
 
@@ -124,11 +108,9 @@ final class ShardGate implements SlotTakeover.Copy, SlotImports.Copy {
 
     @Override
     public void gained(BitSet slots, boolean mayHaveGrace) throws RetryLaterException, InterruptedException {
-        if (recordWriter != null) {
-            recordWriter.gained(slots, mayHaveGrace);
-            if (mayHaveGrace && catchUp != null) {
-                catchUp.restoreTimesAgain();
-            }
+        recordWriter.gained(slots, mayHaveGrace);
+        if (mayHaveGrace && catchUp != null) {
+            catchUp.restoreTimesAgain();
         }
     }
 }

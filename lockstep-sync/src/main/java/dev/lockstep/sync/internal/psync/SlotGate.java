@@ -25,17 +25,11 @@ final class SlotGate {
 
     private long waited;
 
-    SlotGate(
-            int shardNumber,
-            Custody custody,
-            SourceNodes nodes,
-            LongSupplier clock,
-            SlotTakeover takeover,
-            SlotImports imports) {
-        this.shardNumber = shardNumber;
+    SlotGate(CopySession session, Custody custody, SourceNodes nodes, SlotTakeover takeover, SlotImports imports) {
+        this.shardNumber = session.shardNumber();
         this.custody = custody;
         this.nodes = nodes;
-        this.clock = clock;
+        this.clock = session.context()::now;
         this.takeover = takeover;
         this.imports = imports;
     }

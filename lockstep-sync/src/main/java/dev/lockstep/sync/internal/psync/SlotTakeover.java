@@ -114,11 +114,6 @@ final class SlotTakeover {
                 .toList();
     }
 
-    /** Whether the shard owns or imports a slot now. */
-    boolean takes(int slot) throws RetryLaterException, InterruptedException {
-        return mine().takes(slot);
-    }
-
     /** The slots as the shard's primary reports them. */
     SlotView mine() throws RetryLaterException, InterruptedException {
         try {

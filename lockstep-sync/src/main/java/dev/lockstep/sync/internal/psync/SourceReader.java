@@ -69,7 +69,7 @@ final class SourceReader implements AutoCloseable {
                     queued.add(node.send(CommandWords.select(database)));
                 }
                 queued.add(node.send(CommandWords.of("MULTI")));
-                queued.add(node.send(command("DUMP", key)));
+                queued.add(node.send(CommandWords.of(ascii("DUMP"), key.bytes())));
                 queued.add(node.send(node.expiries().about(key.bytes())));
                 queued.add(node.send(CommandWords.of("INFO", "replication")));
                 if (node.expiries() == ExpiryTimes.LEFT) {
@@ -112,11 +112,7 @@ final class SourceReader implements AutoCloseable {
     boolean lacks(DatabaseKey key, Set<ByteBuffer> fields) throws RetryLaterException, InterruptedException {
         ServerConnection node = nodes.of(shard);
         List<byte[]> words = new ArrayList<>(List.of(ascii("HMGET"), key.bytes()));
-        for (ByteBuffer field : fields) {
-            byte[] name = new byte[field.remaining()];
-            field.duplicate().get(name);
-            words.add(name);
-        }
+        fields.forEach(field -> words.add(field.array()));
         CompletableFuture<Reply> selected = node.send(CommandWords.select(key.database()));
         CompletableFuture<Reply> values = node.send(CommandWords.of(words.toArray(byte[][]::new)));
         if (key.database() != 0) {
@@ -125,10 +121,6 @@ final class SourceReader implements AutoCloseable {
         return node.awaitOrError(selected, CommandWords.of("SELECT")) instanceof Reply.Status
                 && node.awaitOrError(values, CommandWords.of("HMGET")) instanceof Reply.Many many
                 && many.elements().stream().allMatch(value -> value instanceof Reply.Nil);
-    }
-
-    private static CommandWords command(String name, DatabaseKey key) {
-        return CommandWords.of(ascii(name), key.bytes());
     }
 
     /** The keys that fit into memory together. */

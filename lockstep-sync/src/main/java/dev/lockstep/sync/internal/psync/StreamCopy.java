@@ -11,6 +11,7 @@ import dev.lockstep.sync.internal.command.ExpectedReply;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.KeyDiffersException;
@@ -67,28 +68,26 @@ final class StreamCopy {
      * @param gate holds back units of other shards' slots; null if the source has no slots
      */
     StreamCopy(
+            CopySession session,
             CommandStream stream,
             ShardRecord record,
             Planner planner,
-            CrossSlots crossSlots,
             TransactionSender sender,
             KeysInDoubt doubts,
             Inspector inspector,
-            @Nullable SlotGate gate,
-            ForeignCommands foreign,
-            TouchedKeyReporter touchedKeys,
-            MappedKeys mapping) {
-        this.mapping = mapping;
-
+            @Nullable SlotGate gate) {
+        CopyContext context = session.context();
+        this.mapping = new MappedKeys(session.reader(), context.selection());
         this.planner = planner;
-        this.crossSlots = crossSlots;
+        this.crossSlots =
+                new CrossSlots(session.primaries(), session.slots(), context.selection(), context.libraries());
         this.sender = sender;
         this.queue = sender.queue();
         this.doubts = doubts;
         this.inspector = inspector;
         this.gate = gate;
-        this.foreign = foreign;
-        this.touchedKeys = touchedKeys;
+        this.foreign = new ForeignCommands(session.reader(), context.leftOut());
+        this.touchedKeys = new TouchedKeyReporter(context.touched(), context.selection());
         this.ahead = new UnitsAhead(stream, foreign);
         this.taken = record.offset();
         databases.put(taken, record.database());

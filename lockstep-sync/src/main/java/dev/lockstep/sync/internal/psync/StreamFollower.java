@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.apply.CrossSlots;
 import dev.lockstep.sync.internal.apply.Planner;
 import dev.lockstep.sync.internal.command.AllowedLosses;
 import dev.lockstep.sync.internal.command.CommandStream;
@@ -60,9 +59,8 @@ final class StreamFollower {
         generation.releaseSnapshot();
         ApplyQueue queue = new ApplyQueue(record.offset(), TRANSACTION_COMMANDS);
         session.store().checkpoints(record).forEach(queue::holds);
-        DoubtStore storedDoubts = session.doubtStore();
         doubts.appliedUpTo(record.offset());
-        doubts.begin(storedDoubts.read(context.selection()), record.phase() != ShardRecord.Phase.CATCH_UP);
+        doubts.begin(session.doubtStore().read(context.selection()), record.phase() != ShardRecord.Phase.CATCH_UP);
         KeyRepair repair = new KeyRepair(session, doubts, recordWriter, gate);
         Planner planner = new Planner(
                 new TargetFit(
@@ -74,17 +72,14 @@ final class StreamFollower {
                 generation.arrivals());
         CatchUp catchUp = new CatchUp(recordWriter, planner, doubts, session, generation);
         StreamCopy copy = new StreamCopy(
+                session,
                 new CommandStream(generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK),
                 record,
                 planner,
-                new CrossSlots(session.primaries(), session.slots(), context.selection(), context.libraries()),
-                new TransactionSender(queue, session.primaries(), record, doubts, storedDoubts, owner::diverged),
+                new TransactionSender(session, queue, record.copyId(), doubts, owner::diverged),
                 doubts,
                 catchUp,
-                gate == null ? null : gate.gate(),
-                new ForeignCommands(session.reader(), context.leftOut()),
-                new TouchedKeyReporter(context.touched(), context.selection()),
-                new MappedKeys(session.reader(), context.selection()));
+                gate == null ? null : gate.gate());
         if (gate != null) {
             gate.setStream(copy, planner, catchUp);
         }

@@ -1,17 +1,15 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.apply.TargetCommand;
-import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
+import dev.lockstep.sync.internal.psync.SentTransaction.Ending;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import io.netty.buffer.ByteBuf;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -28,12 +26,6 @@ final class TransactionSender {
     private static final int BATCH_BYTES = 512 << 10;
     private static final long REPLY_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
-    /** How a transaction ended. */
-    private record Ending(
-            SentTransaction sent,
-            Reply.@Nullable Failure refusal,
-            @Nullable String trouble) {}
-
     private final ApplyQueue queue;
     private final TargetNodes primaries;
     private final KeysInDoubt doubts;
@@ -42,24 +34,19 @@ final class TransactionSender {
     private final byte[] field;
     private final long copyId;
     private final LinkedBlockingQueue<Ending> endings = new LinkedBlockingQueue<>();
+    /** The busy nodes, each with the number of its unanswered transactions. */
     private final Map<TargetNode, Integer> inFlight = new HashMap<>();
-    private final Set<TargetNode> busy = new HashSet<>();
 
     /** @param diverged called at once, on an event loop, if a transaction failed and its effect is unknown */
     TransactionSender(
-            ApplyQueue queue,
-            TargetNodes primaries,
-            ShardRecord record,
-            KeysInDoubt doubts,
-            DoubtStore doubtStore,
-            Consumer<String> diverged) {
+            CopySession session, ApplyQueue queue, long copyId, KeysInDoubt doubts, Consumer<String> diverged) {
         this.queue = queue;
-        this.primaries = primaries;
+        this.primaries = session.primaries();
         this.doubts = doubts;
-        this.doubtStore = doubtStore;
+        this.doubtStore = session.doubtStore();
         this.diverged = diverged;
-        this.field = TargetStore.fieldBytes(record.shardNumber());
-        this.copyId = record.copyId();
+        this.field = TargetStore.fieldBytes(session.shardNumber());
+        this.copyId = copyId;
     }
 
     ApplyQueue queue() {
@@ -69,7 +56,7 @@ final class TransactionSender {
     /** Sends a batch to each idle node, and waits a little for replies if some are outstanding. */
     void sendAndReceive() throws RetryLaterException, InterruptedException {
         sendAll();
-        if (!busy.isEmpty()) {
+        if (!inFlight.isEmpty()) {
             receiveAll();
             sendAll();
         }
@@ -106,7 +93,7 @@ final class TransactionSender {
 
     private void sendAll() throws RetryLaterException, InterruptedException {
         for (TargetNode primary : primaries.all()) {
-            if (!busy.contains(primary)) {
+            if (!inFlight.containsKey(primary)) {
                 List<ApplyQueue.Transaction> taken = queue.take(slot -> primaries.owns(primary, slot), BATCH_BYTES);
                 if (!taken.isEmpty()) {
                     send(primary, taken);
@@ -122,14 +109,13 @@ final class TransactionSender {
                 .sum());
         ByteBuf out = primary.link().buffer(BATCH_BYTES);
         List<SentTransaction> sent = transactions.stream()
-                .map(transaction -> new SentTransaction(transaction, new Outcomes()))
+                .map(transaction -> new SentTransaction(transaction, doubts, this::ended))
                 .toList();
         int replies = 0;
         for (SentTransaction each : sent) {
             each.writeTo(out, primaries.own(), field, copyId);
             replies += each.replies();
         }
-        busy.add(primary);
         inFlight.put(primary, sent.size());
         int[] current = {0, 0};
         primary.send(out, replies, reply -> {
@@ -142,31 +128,15 @@ final class TransactionSender {
         });
     }
 
-    private final class Outcomes implements SentTransaction.Outcome {
-        @Override
-        public void committed(SentTransaction transaction) {
-            endings.add(new Ending(transaction, null, null));
+    private void ended(Ending ending) {
+        if (ending.trouble() != null) {
+            diverged.accept(ending.trouble());
         }
-
-        @Override
-        public void differed(TargetCommand command, TargetCommand.Mismatch mismatch) {
-            doubts.report(command, mismatch);
-        }
-
-        @Override
-        public void refused(SentTransaction transaction, Reply.Failure why) {
-            endings.add(new Ending(transaction, why, null));
-        }
-
-        @Override
-        public void diverged(SentTransaction transaction, String why) {
-            diverged.accept(why);
-            endings.add(new Ending(transaction, null, why));
-        }
+        endings.add(ending);
     }
 
     private void receive(Ending ending) throws RetryLaterException {
-        ApplyQueue.Transaction transaction = ending.sent().transaction();
+        ApplyQueue.Transaction transaction = ending.transaction();
         TargetNode primary = primaries.of(transaction.slot());
         Reply.Failure refusal = ending.refusal();
         if (refusal != null && refusal.isPassing()) {
@@ -187,7 +157,7 @@ final class TransactionSender {
         }
         queue.committed(transaction);
         if (inFlight.merge(primary, -1, Integer::sum) == 0) {
-            busy.remove(primary);
+            inFlight.remove(primary);
         }
     }
 }
