@@ -124,7 +124,7 @@ public final class LargeValues {
     void put(int database, byte[] key, Conversion value, long expireAt)
             throws IOException, RetryLaterException, InterruptedException {
         Part place = new Part(database, KeySlot.of(key), selection.sourceSlot(key));
-        TargetNode primary = primaryOf(place.slot());
+        TargetNode primary = route.of(place.slot());
         ServerConnection node = primary.connection();
         byte[] part = ascii(place.name(selection.own()));
         long limit = limit(primary);
@@ -159,7 +159,7 @@ public final class LargeValues {
         try {
             value.build(
                     part,
-                    limit(primaryOf(slot)),
+                    limit(route.of(slot)),
                     words -> instead.keyCommand(slot, database, CommandWords.of(words.toArray(byte[][]::new)), 0));
         } catch (OperatorNeededException e) {
             throw SnapshotKeys.named(database, key, e);
@@ -223,7 +223,7 @@ public final class LargeValues {
     }
 
     private void remove(Part part) throws RetryLaterException, InterruptedException {
-        ServerConnection node = primaryOf(part.slot()).connection();
+        ServerConnection node = route.of(part.slot()).connection();
         node.enter(part.database());
         node.ask("UNLINK", part.name(selection.own()));
         node.leave(part.database());
@@ -232,9 +232,5 @@ public final class LargeValues {
 
     private void forget(Part part) throws RetryLaterException, InterruptedException {
         route.of(0).connection().ask("HDEL", selection.own().parts(), part.toString());
-    }
-
-    private TargetNode primaryOf(int slot) throws RetryLaterException, InterruptedException {
-        return route.of(route.isSharded() ? slot : 0);
     }
 }

@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.rdb.RdbString;
 import dev.lockstep.sync.internal.server.Reply;
 import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -115,10 +116,7 @@ final class SnapshotBatch implements Consumer<Reply> {
     }
 
     private ByteBuf bytes() {
-        if (bytes == null) {
-            throw new IllegalStateException("This batch has been handed over");
-        }
-        return bytes;
+        return Objects.requireNonNull(bytes, "This batch has been handed over");
     }
 
     /** Releases the unsent bytes. Nothing may be written afterwards. */

@@ -264,10 +264,7 @@ public final class SnapshotCopy {
         try {
             return keyTimes.applyAsLong(expireAt);
         } catch (OperatorNeededException e) {
-            throw new OperatorNeededException(
-                    "The key '" + SnapshotKeys.shown(key) + "' (database " + splitter.db() + ") cannot be copied: "
-                            + e.getMessage(),
-                    e);
+            throw SnapshotKeys.named(splitter.db(), SnapshotKeys.copy(key), e);
         }
     }
 

@@ -27,7 +27,6 @@ public final class SnapshotWriter {
 
     private static final byte[] RESTORE = ascii("RESTORE");
     private static final byte[] REPLACE = ascii("REPLACE");
-    private static final byte[] SELECT = ascii("SELECT");
     private static final byte[] RESTORE_HEAD = ascii("*5\r\n$7\r\nRESTORE\r\n");
     private static final byte[] RESTORE_HEAD_WITH_TIME = ascii("*6\r\n$7\r\nRESTORE\r\n");
     private static final byte[] NO_TIME = ascii("$1\r\n0\r\n");
@@ -199,10 +198,7 @@ public final class SnapshotWriter {
     private void select(long place, int database) {
         if (selected != database) {
             selected = database;
-            ByteBuf out = gathered(place).command(place);
-            Resp.header(out, '*', 2);
-            Resp.bulk(out, SELECT);
-            Resp.bulk(out, database);
+            CommandWords.select(database).writeTo(gathered(place).command(place));
         }
     }
 

@@ -46,7 +46,7 @@ final class FunctionCopy {
                 present.keySet().retainAll(wanted.keySet()); // the others may belong to other copies
                 for (Map.Entry<String, ByteBuffer> library : wanted.entrySet()) {
                     if (!library.getValue().equals(present.get(library.getKey()))) {
-                        SharedLibraries.admit(target, load(library.getValue()).bytes(3));
+                        SharedLibraries.admit(target, library.getValue().array());
                     }
                 }
             }
@@ -81,9 +81,7 @@ final class FunctionCopy {
     }
 
     private static CommandWords load(ByteBuffer code) {
-        byte[] bytes = new byte[code.remaining()];
-        code.duplicate().get(bytes);
-        return CommandWords.of(ascii("FUNCTION"), ascii("LOAD"), ascii("REPLACE"), bytes);
+        return CommandWords.of(ascii("FUNCTION"), ascii("LOAD"), ascii("REPLACE"), code.array());
     }
 
     /** The code of each library by its name. */

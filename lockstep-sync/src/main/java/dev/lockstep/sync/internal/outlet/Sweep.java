@@ -151,14 +151,10 @@ public final class Sweep {
             long time = written.of(database, keys.get(i), times[i]);
             if (time >= 0) {
                 changed.add(keys.get(i));
-                newTimes.add(number(time));
+                newTimes.add(ascii(Long.toString(time)));
             }
         }
         call(primary, changed, PEXPIREAT, newTimes, reply -> {});
-    }
-
-    private static byte[] number(long number) {
-        return ascii(Long.toString(number));
     }
 
     private KeyWalk walk(int only, KeyWalk.Step step) throws RetryLaterException, InterruptedException {

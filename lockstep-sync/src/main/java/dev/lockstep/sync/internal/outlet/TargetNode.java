@@ -8,6 +8,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.ErrorCode;
 import io.netty.buffer.ByteBuf;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
@@ -72,10 +73,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     }
 
     public ServerLink link() {
-        if (link == null) {
-            throw new IllegalStateException("No connection was made");
-        }
-        return link;
+        return Objects.requireNonNull(link, "No connection was made");
     }
 
     /**

@@ -32,6 +32,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.LongSummaryStatistics;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -335,13 +336,11 @@ public final class PreflightRun {
         while (nearest != null && !Files.exists(nearest)) {
             nearest = nearest.getParent();
         }
-        long largest = sources.stream()
+        LongSummaryStatistics sizes = sources.stream()
                 .mapToLong(server -> server.number("used_memory_dataset"))
-                .max()
-                .orElse(0);
-        long all = sources.stream()
-                .mapToLong(server -> server.number("used_memory_dataset"))
-                .sum();
+                .summaryStatistics();
+        long largest = sizes.getMax();
+        long all = sizes.getSum();
         List<Finding> findings = new ArrayList<>();
         try {
             if (nearest == null || !Files.isDirectory(nearest) || !Files.isWritable(nearest)) {

@@ -64,7 +64,7 @@ final class ReplyDecoder {
     @Nullable
     Reply next(ByteBuf in) {
         while (in.isReadable()) {
-            Reply reply = bulk != null ? bulk(in) : line(in);
+            Reply reply = bulk != null ? bulk(in, bulk) : line(in);
             if (reply != null) {
                 reply = addToOpenArrays(reply);
             }
@@ -90,11 +90,8 @@ final class ReplyDecoder {
         return complete;
     }
 
-    private @Nullable Reply bulk(ByteBuf in) {
-        byte[] buffer = bulk;
-        if (buffer == null) {
-            throw new IllegalStateException();
-        }
+    private @Nullable Reply bulk(ByteBuf in, byte[] begun) {
+        byte[] buffer = begun;
         int wanted = Math.min(in.readableBytes(), bulkLength + 2 - bulkFilled);
         if (bulkFilled + wanted > buffer.length) {
             long doubled = Math.max(2L * buffer.length, bulkFilled + (long) wanted);

@@ -209,7 +209,7 @@ public final class ServerLink {
     }
 
     private ByteBuf encoded(CommandWords command) {
-        ByteBuf request = channel.alloc().directBuffer(128);
+        ByteBuf request = buffer(128);
         command.writeTo(request);
         return request;
     }
