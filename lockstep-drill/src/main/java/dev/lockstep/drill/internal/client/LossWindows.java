@@ -29,7 +29,14 @@ final class LossWindows {
 
     private record Window(PrimaryChange change, long from, long to) {}
 
+    /**
+     * A primary came back from a restart with a new history, and served until a replica of its old history took over. What survived on
+     * that replica says nothing of what the restarted primary held.
+     */
+    private record Interlude(PrimaryChange restart, long ends) {}
+
     private final Placement placement;
+    private final List<Interlude> interludes = new ArrayList<>();
     private final List<Window> windows = new ArrayList<>();
 
     LossWindows(ClientHistory history) {
@@ -46,6 +53,14 @@ final class LossWindows {
         }
         for (int i = 0; i < changes.size(); i++) {
             PrimaryChange change = changes.get(i);
+            if (change.from().equals(change.to())) {
+                changes.subList(i + 1, changes.size()).stream()
+                        .filter(next ->
+                                next.shard() == change.shard() && !next.to().equals(change.to()))
+                        .findFirst()
+                        .ifPresent(next -> interludes.add(
+                                new Interlude(change, history.pauses().afterRunning(next.after(), MARGIN_NANOS))));
+            }
             long nextBegins = nextChangeOf(change.shard(), changes, i + 1);
             long from = Long.MIN_VALUE;
             for (RecordedCall append : survived) {
@@ -93,6 +108,15 @@ final class LossWindows {
                     && confirmed <= window.to
                     && placement.mayHold(change.shard(), slot, Math.max(confirmed, change.before()), window.to)
                     && window.from < Math.max(confirmed, placement.arrival(change.shard(), slot, window.to))) {
+                return true;
+            }
+        }
+        for (Interlude interlude : interludes) {
+            PrimaryChange restart = interlude.restart;
+            if (confirmed <= restart.after()
+                    && restart.before() <= readEnds
+                    && readEnds <= interlude.ends
+                    && placement.mayHold(restart.shard(), slot, restart.before(), readEnds)) {
                 return true;
             }
         }

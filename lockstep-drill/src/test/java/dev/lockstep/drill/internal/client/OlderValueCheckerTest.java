@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.drill.Anomaly;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class OlderValueCheckerTest {
     private final Checker checker = new OlderValueChecker();
@@ -76,6 +78,22 @@ class OlderValueCheckerTest {
                         .finals(Script.REGISTER, 1)
                         .judgedBy(checker))
                 .containsExactly(Anomaly.OLDER_VALUE_RETURNED);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"40, true", "100, false", "2000, true"})
+    void aRestartedPrimaryLacksAValueOnlyUntilAReplicaThatKeptItTakesOver(long readAt, boolean blamed) {
+        assertThat(new Script()
+                        .write(1, 10)
+                        .write(2, 20)
+                        .append(1, 25)
+                        .restart(50, 60)
+                        .failover(500, 510)
+                        .finals(Script.LIST, 1)
+                        .finals(Script.REGISTER, 2)
+                        .read(OTHER, Op.READ_PRIMARY, 1, readAt)
+                        .judgedBy(checker))
+                .hasSize(blamed ? 1 : 0);
     }
 
     @Test

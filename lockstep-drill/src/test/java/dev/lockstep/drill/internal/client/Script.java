@@ -119,6 +119,12 @@ final class Script {
         return this;
     }
 
+    /** The primary comes back with a new history. */
+    Script restart(long before, long after) {
+        changes.add(new PrimaryChange(0, millis(before), millis(after), "a", "a"));
+        return this;
+    }
+
     /** The old primary of every failover so far has become a replica. */
     Script steppedDown(long at) {
         changes.replaceAll(change -> change.overAt(millis(at)));
