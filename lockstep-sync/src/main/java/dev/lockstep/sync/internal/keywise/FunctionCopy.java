@@ -9,7 +9,7 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.ErrorCode;
-import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;
@@ -25,7 +25,7 @@ final class FunctionCopy {
     /** @param leftOut receives a warning if the source does not show its libraries */
     static void run(SourcePrimaries source, TargetNodes target, Consumer<String> leftOut)
             throws RetryLaterException, InterruptedException {
-        Map<String, ByteBuffer> wanted = new TreeMap<>();
+        Map<String, byte[]> wanted = new TreeMap<>();
         for (Reply reply : source.askAll(LIST)) {
             if (reply instanceof Reply.Failure failure) {
                 if (failure.isPassing()) {
@@ -41,12 +41,12 @@ final class FunctionCopy {
         }
         for (ServerConnection node : target.connections()) {
             // A target that lacks FUNCTION is an error only if the source has libraries.
-            Map<String, ByteBuffer> present = libraries(wanted.isEmpty() ? node.askOrError(LIST) : node.ask(LIST));
+            Map<String, byte[]> present = libraries(wanted.isEmpty() ? node.askOrError(LIST) : node.ask(LIST));
             if (target.own().isNamed()) {
                 present.keySet().retainAll(wanted.keySet()); // the others may belong to other copies
-                for (Map.Entry<String, ByteBuffer> library : wanted.entrySet()) {
-                    if (!library.getValue().equals(present.get(library.getKey()))) {
-                        SharedLibraries.admit(target, library.getValue().array());
+                for (Map.Entry<String, byte[]> library : wanted.entrySet()) {
+                    if (!Arrays.equals(library.getValue(), present.get(library.getKey()))) {
+                        SharedLibraries.admit(target, library.getValue());
                     }
                 }
             }
@@ -54,17 +54,16 @@ final class FunctionCopy {
         }
     }
 
-    private static void makeEqual(
-            ServerConnection node, Map<String, ByteBuffer> present, Map<String, ByteBuffer> wanted)
+    private static void makeEqual(ServerConnection node, Map<String, byte[]> present, Map<String, byte[]> wanted)
             throws RetryLaterException, InterruptedException {
         for (String name : present.keySet()) {
             if (!wanted.containsKey(name)) {
                 node.ask("FUNCTION", "DELETE", name);
             }
         }
-        Map<String, ByteBuffer> refused = new TreeMap<>();
-        for (Map.Entry<String, ByteBuffer> library : wanted.entrySet()) {
-            if (!library.getValue().equals(present.get(library.getKey()))
+        Map<String, byte[]> refused = new TreeMap<>();
+        for (Map.Entry<String, byte[]> library : wanted.entrySet()) {
+            if (!Arrays.equals(library.getValue(), present.get(library.getKey()))
                     && node.askOrError(load(library.getValue())) instanceof Reply.Failure) {
                 refused.put(library.getKey(), library.getValue());
             }
@@ -75,23 +74,23 @@ final class FunctionCopy {
                 node.ask("FUNCTION", "DELETE", name);
             }
         }
-        for (ByteBuffer code : refused.values()) {
+        for (byte[] code : refused.values()) {
             node.ask(load(code));
         }
     }
 
-    private static CommandWords load(ByteBuffer code) {
-        return CommandWords.of(ascii("FUNCTION"), ascii("LOAD"), ascii("REPLACE"), code.array());
+    private static CommandWords load(byte[] code) {
+        return CommandWords.of(ascii("FUNCTION"), ascii("LOAD"), ascii("REPLACE"), code);
     }
 
     /** The code of each library by its name. */
-    private static Map<String, ByteBuffer> libraries(Reply list) {
-        Map<String, ByteBuffer> libraries = new HashMap<>();
+    private static Map<String, byte[]> libraries(Reply list) {
+        Map<String, byte[]> libraries = new HashMap<>();
         for (Reply library : list.elements()) {
             String name = library.field("library_name").string();
             byte[] code = library.field("library_code").bytes();
             if (name != null && code != null) {
-                libraries.put(name, ByteBuffer.wrap(code));
+                libraries.put(name, code);
             }
         }
         return libraries;

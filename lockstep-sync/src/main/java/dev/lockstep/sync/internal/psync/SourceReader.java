@@ -112,7 +112,11 @@ final class SourceReader implements AutoCloseable {
     boolean lacks(DatabaseKey key, Set<ByteBuffer> fields) throws RetryLaterException, InterruptedException {
         ServerConnection node = nodes.of(shard);
         List<byte[]> words = new ArrayList<>(List.of(ascii("HMGET"), key.bytes()));
-        fields.forEach(field -> words.add(field.array()));
+        for (ByteBuffer field : fields) {
+            byte[] name = new byte[field.remaining()];
+            field.duplicate().get(name);
+            words.add(name);
+        }
         CompletableFuture<Reply> selected = node.send(CommandWords.select(key.database()));
         CompletableFuture<Reply> values = node.send(CommandWords.of(words.toArray(byte[][]::new)));
         if (key.database() != 0) {
