@@ -6,6 +6,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.stream.Collectors;
@@ -20,7 +21,7 @@ final class FaultRun {
     private final ObservedShard observedShard;
     private final int changesBefore;
     private final List<LocalServer> servers = new ArrayList<>();
-    private volatile String name = "a replica";
+    private volatile @Nullable String name;
     private CompletableFuture<?> background = CompletableFuture.completedFuture(null);
     private Runnable healing = () -> {};
 
@@ -46,7 +47,7 @@ final class FaultRun {
 
     /** Returns false if the fault needs a server, and there is none. */
     private boolean pickServers() {
-        List<LocalServer> replicas = context.named(observedShard.nodes(NodeLane.State.REPLICA));
+        List<LocalServer> replicas = replicas();
         boolean found = switch (fault.row().target()) {
             case PRIMARY -> pick(context.named(List.of(String.valueOf(observedShard.primary()))));
             case REPLICA -> pick(replicas);
@@ -98,7 +99,21 @@ final class FaultRun {
         return context.primary(shard);
     }
 
-    /** Says what a fault without a server strikes. */
+    /** The replicas of the shard that are in step now. */
+    List<LocalServer> replicas() {
+        return context.named(observedShard.nodes(NodeLane.State.REPLICA));
+    }
+
+    /** The data nodes of the struck server's shard besides that server, in any state. */
+    List<LocalServer> otherNodes() {
+        ObservedShards observed = context.observed();
+        return deployment().dataNodes().stream()
+                .filter(node ->
+                        !node.equals(server()) && observed.shardOf(node.name()) == observed.shardOf(server().name()))
+                .toList();
+    }
+
+    /** Says for the report what the fault strikes, if that is not just the picked server. */
     void name(String target) {
         name = target;
     }
@@ -135,8 +150,8 @@ final class FaultRun {
 
     String targetName() {
         ObservedShards observed = context.observed();
-        if (servers.isEmpty()) {
-            return observed.label(name);
+        if (name != null || servers.isEmpty()) {
+            return observed.label(Objects.requireNonNullElse(name, "a replica"));
         }
         long late = fault.delay().toMillis();
         return servers.stream().map(server -> observed.label(server.name())).collect(Collectors.joining(" and "))

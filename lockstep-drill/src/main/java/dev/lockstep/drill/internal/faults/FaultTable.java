@@ -19,18 +19,27 @@ import java.util.concurrent.locks.LockSupport;
 /**
  * One row for each {@link FaultKind}: what it strikes, for how long, how it begins and is healed, and its traits.
  *
- * <p>To add a fault, give it a constant in {@code FaultKind} and a row in {@link #of}. {@code --faults} then takes its id. It does not
- * join the default faults, so every seed keeps its schedule.
+ * <p>To add a fault, give it a constant at the end of {@code FaultKind}, and a row in {@link #of}. No other source file changes:
+ *
+ * <ul>
+ *   <li>{@code --faults} takes its id, and the reports take its texts.
+ *   <li>The default faults are fixed lists, so it is not among them, and every seed keeps its schedule.
+ *   <li>It joins {@code --faults all} and the database drill, unless it is {@link Trait#CLIENT_DRILL_ONLY}.
+ *   <li>Schedules and checkers know it only by its traits. Give it each one whose sentence is true of it.
+ * </ul>
  */
 public final class FaultTable {
 
-    /** What a fault strikes. For the first three, the drill picks a server. */
+    /** What a fault strikes, in a shard that the schedule draws. For the first three, the drill picks one such server. */
     enum Target {
         PRIMARY,
         REPLICA,
         SENTINEL,
+        /** A server that the fault starts itself. */
         NEW_REPLICA,
+        /** A range of slots, which the schedule draws. */
         SLOTS,
+        /** The drilled client's own process. */
         APPLICATION
     }
 
@@ -60,20 +69,26 @@ public final class FaultTable {
         ALONE,
         /** Only a cluster can have the fault. */
         CLUSTER_ONLY,
-        /** The database drill refuses the fault, and {@link FaultKind#all} leaves it out. */
+        /** Only the client's drill takes the fault, and only by its id: {@link FaultKind#all} leaves it out. */
         CLIENT_DRILL_ONLY
     }
 
     /** How a fault begins and is healed. */
     interface Action {
         /**
-         * Begins the fault at {@code run.server()}, and returns what heals it. This runs on the drill's own thread, so give slow work to
-         * {@code run.inBackground}. That returns the healing of a fault that ends by itself.
+         * Begins the fault, and returns what heals it. This runs on the drill's own thread, so give slow work to {@code
+         * run.inBackground}. That returns the healing of a fault that ends by itself.
+         *
+         * @param run has the picked {@code server()}, the {@code otherNodes()} of its shard, the shard's {@code primary()} and {@code
+         *     replicas()}, and the {@code deployment()}. The report names the picked server, unless {@code run.name} gives a text.
          */
         Runnable begin(FaultRun run);
     }
 
-    /** @param inShort the fault in two or three words, for a reader who knows only primaries and replicas */
+    /**
+     * @param inShort the fault in two or three words, for a reader who knows only primaries and replicas
+     * @param lasting the range from which the schedule draws the time until the healing; {@code NO_TIME} if it ends by itself
+     */
     public record Row(String inShort, Target target, Lasting lasting, Action action, Set<Trait> traits) {
 
         private Row with(Trait... all) {
@@ -296,12 +311,8 @@ public final class FaultTable {
     }
 
     private static List<Link> linksToReplicas(FaultRun run) {
-        LocalServer primary = run.server();
-        ObservedShards observed = run.context().observed();
-        return run.deployment().dataNodes().stream()
-                .filter(node ->
-                        !node.equals(primary) && observed.shardOf(node.name()) == observed.shardOf(primary.name()))
-                .map(replica -> run.deployment().link(primary, replica))
+        return run.otherNodes().stream()
+                .map(replica -> run.deployment().link(run.server(), replica))
                 .toList();
     }
 

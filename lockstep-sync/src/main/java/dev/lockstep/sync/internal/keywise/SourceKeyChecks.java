@@ -56,7 +56,7 @@ final class SourceKeyChecks {
     boolean check() throws RetryLaterException, InterruptedException {
         Set<String> runIdsWhenLive = runIdsWhenLive();
         boolean guarded = !runIdsWhenLive.isEmpty() || guard.hasFoundLoss();
-        if (guarded && guard.acceptLoss()) {
+        if (guarded && guard.forgetLossIfAccepted()) {
             return true;
         }
         for (Primary primary : source.all()) {

@@ -74,7 +74,7 @@ public final class LossGuard {
     /**
      * Whether the user accepts a loss, however large; that ends once the copy is live again. If so, this forgets the loss that was found.
      */
-    public boolean acceptLoss() throws RetryLaterException, InterruptedException {
+    public boolean forgetLossIfAccepted() throws RetryLaterException, InterruptedException {
         boolean accepted = context.options().acceptsLoss && !context.hasBeenLive(number);
         if (accepted) {
             notes.remove(Note.LOST);

@@ -26,7 +26,7 @@ final class Custody {
      * moved back while the copy was far behind, or if two copies would wait for each other. Then a new full copy begins once no slot
      * is moving. It overwrites whatever was applied in the wrong order. */
 
-    private static final class CopyState {
+    private static final class ShardState {
         final String shard;
         BitSet slots;
         /** The slots that it has given to other shards. */
@@ -41,7 +41,7 @@ final class Custody {
         @Nullable
         Map<Integer, Long> awaited;
 
-        CopyState(String shard, BitSet slots) {
+        ShardState(String shard, BitSet slots) {
             this.shard = shard;
             this.slots = slots;
         }
@@ -54,7 +54,7 @@ final class Custody {
     /** The holder of a slot that no shard's stream covers. */
     static final int NOBODY = -1;
 
-    private final Map<Integer, CopyState> states = new HashMap<>();
+    private final Map<Integer, ShardState> states = new HashMap<>();
     /** The holder of each slot. The array is replaced and never changed, so readers need no lock. */
     private volatile int[] holders = new int[0];
 
@@ -62,7 +62,7 @@ final class Custody {
 
     /** Adds a shard with its slots. */
     synchronized void enter(int shardNumber, String shard, BitSet slots) {
-        states.put(shardNumber, new CopyState(shard, (BitSet) slots.clone()));
+        states.put(shardNumber, new ShardState(shard, (BitSet) slots.clone()));
         assign();
     }
 
@@ -99,8 +99,8 @@ final class Custody {
         return all;
     }
 
-    private CopyState stateOf(int shardNumber) {
-        CopyState state = states.get(shardNumber);
+    private ShardState stateOf(int shardNumber) {
+        ShardState state = states.get(shardNumber);
         if (state == null) {
             throw new IllegalStateException("Nobody knows lane " + shardNumber);
         }
@@ -142,7 +142,7 @@ final class Custody {
      * @param delaysExpiry whether the shard's copy writes expiry times with grace
      */
     synchronized void applied(int shardNumber, long offset, boolean delaysExpiry) {
-        CopyState state = states.get(shardNumber);
+        ShardState state = states.get(shardNumber);
         if (state != null && (state.applied != offset || state.delaysExpiry != delaysExpiry)) {
             state.applied = offset;
             state.delaysExpiry = delaysExpiry;
@@ -175,7 +175,7 @@ final class Custody {
      */
     synchronized boolean await(int shardNumber, Map<Integer, Long> offsets, LongSupplier clock, long nanos)
             throws InterruptedException {
-        CopyState state = stateOf(shardNumber);
+        ShardState state = stateOf(shardNumber);
         state.awaited = offsets;
         if (!haveReached(offsets) && isAwaited(shardNumber, shardNumber, states.size())) {
             throw new SlotsMovedException("the source moved slots to and fro while the copy was behind");
@@ -190,19 +190,19 @@ final class Custody {
 
     private boolean haveReached(Map<Integer, Long> offsets) {
         return offsets.entrySet().stream().allMatch(each -> {
-            CopyState state = states.get(each.getKey());
+            ShardState state = states.get(each.getKey());
             return state == null || state.reached(each.getValue());
         });
     }
 
     /** Whether the copy of shard {@code by} waits for that of {@code shardNumber}, directly or through at most so many others. */
     private boolean isAwaited(int shardNumber, int by, int most) {
-        CopyState waiting = states.get(by);
+        ShardState waiting = states.get(by);
         Map<Integer, Long> offsets = waiting == null ? null : waiting.awaited;
         return offsets != null
                 && most > 0
                 && offsets.entrySet().stream().anyMatch(each -> {
-                    CopyState state = states.get(each.getKey());
+                    ShardState state = states.get(each.getKey());
                     return state != null
                             && !state.reached(each.getValue())
                             && (each.getKey() == shardNumber || isAwaited(shardNumber, each.getKey(), most - 1));

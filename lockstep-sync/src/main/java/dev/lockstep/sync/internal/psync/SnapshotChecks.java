@@ -63,7 +63,7 @@ final class SnapshotChecks {
         if (!wasLive && !foundBefore) {
             return false;
         }
-        if (guard.acceptLoss()) {
+        if (guard.forgetLossIfAccepted()) {
             return true;
         }
         if (foundBefore || !isSameSource(stored, runId)) {

@@ -9,7 +9,7 @@ public final class FieldGrace {
 
     /** Whether values of this type have fields that expire. */
     public static boolean concerns(RdbType type) {
-        return type.holds().contains(Loss.FIELD_EXPIRY);
+        return type.losableParts().contains(Loss.FIELD_EXPIRY);
     }
 
     /** The same payload with grace; the same array if none of its fields can expire. The target must read it as it is. */

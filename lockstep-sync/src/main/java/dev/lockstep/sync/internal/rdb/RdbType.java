@@ -113,7 +113,10 @@ public enum RdbType {
         return new RdbFormat(since);
     }
 
-    /** The forms in which RESTORE can take a value of this type, the most faithful first. */
+    /**
+     * The forms in which RESTORE can take a value of this type: itself, and then those that sync can write in its place, the most
+     * faithful first. Sync writes only forms with a count and plain elements, and streams; never a listpack or another packed form.
+     */
     List<RdbType> forms() {
         return switch (this) {
             case HASH_LISTPACK, HASH_TEMPLATE_LISTPACK, HASH_TEMPLATE_ARRAY -> List.of(this, HASH);
@@ -139,13 +142,13 @@ public enum RdbType {
     /** What a value of this type loses in one of its {@link #forms}, if it has it. */
     Set<Loss> mayLoseAs(RdbType as) {
         Set<Loss> losses = EnumSet.noneOf(Loss.class);
-        losses.addAll(holds());
-        losses.removeAll(as.holds());
+        losses.addAll(losableParts());
+        losses.removeAll(as.losableParts());
         return losses;
     }
 
     /** The parts that a value of this type may have, and that some other forms lack. */
-    Set<Loss> holds() {
+    Set<Loss> losableParts() {
         return switch (this) {
             case HASH_METADATA, HASH_LISTPACK_EX, HASH_2 -> Set.of(Loss.FIELD_EXPIRY);
             case SET_METADATA, SET_LISTPACK_EX, SET_2 -> Set.of(Loss.MEMBER_EXPIRY);

@@ -79,4 +79,14 @@ class RestoreStampTest {
                 .isEqualTo(new RdbFormat(80));
         assertThatThrownBy(() -> RdbFormat.ofPayload(new byte[9])).isInstanceOf(OperatorNeededException.class);
     }
+
+    @Test
+    void aValueIsNeverRewrittenIntoAPackedForm() {
+        for (RdbType type : RdbType.values()) {
+            assertThat(type.forms())
+                    .as("the forms of %s", type)
+                    .filteredOn(form -> form != type)
+                    .noneMatch(form -> form.name().matches(".*(LISTPACK|ZIP|QUICKLIST|INTSET|TEMPLATE).*"));
+        }
+    }
 }
