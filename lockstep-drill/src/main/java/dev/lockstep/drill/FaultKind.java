@@ -61,8 +61,8 @@ public enum FaultKind {
     }
 
     /**
-     * Every fault of this kind of deployment, except the two about the guard, which must be named. {@link #PAUSE_APP} is no fault of
-     * a deployment, and only a {@link Drill} has it.
+     * Every fault of this kind of deployment, except those that must be named, such as the two about the guard. {@link #PAUSE_APP} is
+     * no fault of a deployment, and only a {@link Drill} has it.
      */
     public static Set<FaultKind> all(DrillSettings.Topology topology) {
         Set<FaultKind> kinds = known(topology);

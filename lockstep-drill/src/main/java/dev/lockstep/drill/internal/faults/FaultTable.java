@@ -79,8 +79,14 @@ public final class FaultTable {
          * Begins the fault, and returns what heals it. This runs on the drill's own thread, so give slow work to {@code
          * run.inBackground}. That returns the healing of a fault that ends by itself.
          *
-         * @param run has the picked {@code server()}, the {@code otherNodes()} of its shard, the shard's {@code primary()} and {@code
-         *     replicas()}, and the {@code deployment()}. The report names the picked server, unless {@code run.name} gives a text.
+         * <p>The run offers these:
+         *
+         * <ul>
+         *   <li>{@code server()}: the picked {@link LocalServer}. With {@link Trait#TAKES_REPLICA_TOO}, {@code servers()} has both.
+         *   <li>{@code primary()} of the shard, its {@code replicas()} that are in step at the call, and all its {@code otherNodes()}.
+         *   <li>{@code deployment()}, which has the links.
+         *   <li>{@code name(text)}: what the report shall say was struck, instead of the picked server.
+         * </ul>
          */
         Runnable begin(FaultRun run);
     }
