@@ -25,12 +25,17 @@ import java.util.concurrent.locks.LockSupport;
  *   <li>{@code --faults} takes its id, and the reports take its texts.
  *   <li>The default faults are fixed lists, so it is not among them, and every seed keeps its schedule.
  *   <li>It joins {@code --faults all} and the database drill, unless it is {@link Trait#CLIENT_DRILL_ONLY}.
- *   <li>Schedules and checkers know it only by its traits. Give it each one whose sentence is true of it.
+ *   <li>Schedules and checkers know it only by its traits. Give it each one whose sentence is true of it. Without any, only a
+ *       companion or a move of slots overlaps it in its shard.
  * </ul>
  */
 public final class FaultTable {
 
-    /** What a fault strikes, in a shard that the schedule draws. For the first three, the drill picks one such server. */
+    /**
+     * What a fault strikes, in a shard that the schedule draws. For the first three, the drill picks one such server before the fault
+     * begins; if there is none, it reports that the fault could not be made. A fault of several replicas takes {@link #REPLICA} too,
+     * and finds them in {@code run.replicas()}.
+     */
     enum Target {
         PRIMARY,
         REPLICA,
@@ -69,7 +74,7 @@ public final class FaultTable {
         ALONE,
         /** Only a cluster can have the fault. */
         CLUSTER_ONLY,
-        /** Only the client's drill takes the fault, and only by its id: {@link FaultKind#all} leaves it out. */
+        /** Only the client's drill takes the fault, and {@link FaultKind#all} leaves it out. */
         CLIENT_DRILL_ONLY
     }
 
@@ -85,7 +90,7 @@ public final class FaultTable {
          *   <li>{@code server()}: the picked {@link LocalServer}. With {@link Trait#TAKES_REPLICA_TOO}, {@code servers()} has both.
          *   <li>{@code primary()} of the shard, its {@code replicas()} that are in step at the call, and all its {@code otherNodes()}.
          *   <li>{@code deployment()}, which has the links.
-         *   <li>{@code name(text)}: what the report shall say was struck, instead of the picked server.
+         *   <li>{@code name(text)}: any text by which the report shall name what was struck, instead of the picked server.
          * </ul>
          */
         Runnable begin(FaultRun run);
