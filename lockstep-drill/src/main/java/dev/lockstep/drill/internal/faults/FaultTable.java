@@ -238,6 +238,7 @@ public final class FaultTable {
         return application::resume;
     }
 
+    /** Kills the server and starts it again. It keeps its data, since the drill's servers have append-only files. */
     private static Runnable restart(FaultRun run) {
         return run.inBackground(run.server()::restart);
     }
