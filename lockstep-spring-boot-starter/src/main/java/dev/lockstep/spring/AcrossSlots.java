@@ -40,8 +40,7 @@ record AcrossSlots(RedisConnection connection, Supplier<RedisClusterConnection> 
 
     /** Other refusals must stand: Spring's connection would make a refused durable write, without its replicas. */
     static boolean isRefusal(@Nullable Throwable failure) {
-        return failure instanceof RefusedException
-                && String.valueOf(failure.getMessage()).contains("its keys belong to different slots");
+        return failure instanceof RefusedException refusal && refusal.isAcrossSlots();
     }
 
     private boolean isForSeveralSlots(DataAccessException failure) {

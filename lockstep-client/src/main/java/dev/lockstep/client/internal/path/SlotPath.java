@@ -108,7 +108,7 @@ public final class SlotPath {
     public static RefusedException crossSlot(ProtocolKeyword type, Iterable<Integer> slots) {
         List<Integer> some = new ArrayList<>();
         slots.forEach(some::add);
-        return new RefusedException(type + " was not sent: its keys belong to different slots ("
+        return RefusedException.acrossSlots(type + " was not sent: its keys belong to different slots ("
                 + some.stream().limit(KEYS_NAMED).map(String::valueOf).collect(Collectors.joining(", "))
                 + (some.size() > KEYS_NAMED ? ", …" : "")
                 + "), and a Redis Cluster executes it only on keys of one slot. Give the keys a common hash tag, such as"
