@@ -164,6 +164,13 @@ public final class ShardProgress {
         events.send(listener -> listener.ended(shard, why));
     }
 
+    /** Starts the lag of a live copy if the source's primary has written more than the target holds. */
+    public synchronized void sourceHasWritten(long offset) {
+        if (behindSince == null && phase == SyncProgress.Phase.LIVE && offset > applied) {
+            behindSince = clock.getAsLong();
+        }
+    }
+
     public SyncProgress.Lane now() {
         return now(0, phase -> "");
     }
@@ -174,9 +181,6 @@ public final class ShardProgress {
      */
     public synchronized SyncProgress.Lane now(long sourceOffset, Function<SyncProgress.Phase, String> otherTrouble) {
         long end = phase == SyncProgress.Phase.LIVE ? Math.max(written, sourceOffset) : written;
-        if (behindSince == null && end > applied) {
-            behindSince = clock.getAsLong();
-        }
         long lag = switch (phase) {
             case CONNECTING, FULL_COPY -> lagMillis;
             case CATCH_UP, LIVE -> behindSince == null ? 0 : (clock.getAsLong() - behindSince) / MILLI;

@@ -118,7 +118,9 @@ final class ShardCopy extends CopyThread {
         // Right after a start no stream has arrived, so only the primary's offset shows the lag.
         Position written = ShardNodes.position(access.shard(shard));
         boolean isOfOtherHistory = written != null && !written.history().equals(source.history());
-        return progress.now(written == null || isOfOtherHistory ? 0 : written.offset(), phase -> {
+        long sourceOffset = written == null || isOfOtherHistory ? 0 : written.offset();
+        progress.sourceHasWritten(sourceOffset);
+        return progress.now(sourceOffset, phase -> {
             String missing = source.whyNothingArrives(phase);
             return missing.isEmpty() && isOfOtherHistory && phase == SyncProgress.Phase.LIVE
                     ? "the source has begun another history"

@@ -81,6 +81,7 @@ class ShardProgressTest {
         progress.stream(100, 100, 100, 1);
         nanos += 60_000_000_000L;
         assertThat(progress.now().lagMillis()).as("while the source is idle").isZero();
+        progress.sourceHasWritten(150);
         assertThat(progress.now(150, phase -> ""))
                 .returns(150L, SyncProgress.Lane::written)
                 .returns(0L, SyncProgress.Lane::lagMillis);
