@@ -6,16 +6,16 @@ import dev.lockstep.localdatabase.DatabaseRoute;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
-/** One row for each {@link DatabaseFault}: what reports call it, whom it strikes, and how it begins and is healed. */
+/** One row for each {@link DatabaseFault}: its name in reports, its target, and how the drill begins and heals it. */
 public final class DatabaseFaultTable {
 
-    /** Whom a fault strikes. */
+    /** What a fault strikes. */
     enum Target {
         /** The database, and so all pods. */
         DATABASE,
         /** One pod, for some seconds. */
         POD,
-        /** Nobody by itself: the action of another fault causes it. */
+        /** Nothing: the drill never begins this fault, which follows from another one. */
         NONE
     }
 

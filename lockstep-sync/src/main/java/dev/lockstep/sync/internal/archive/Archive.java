@@ -102,7 +102,10 @@ public final class Archive implements AutoCloseable {
         }
     }
 
-    /** Precedes the lock, so that nothing is written into the folder of another source. Under the lock the folder is read anew. */
+    /**
+     * The backup checks this before it takes the lock, so that it writes nothing into another source's folder. Once it has the lock, it
+     * reads the folder again.
+     */
     private static void requireSame(Path folder, Source source) throws IOException {
         FolderHead head = FolderHead.read(folder);
         if (!head.deployment().equals(source.deployment)

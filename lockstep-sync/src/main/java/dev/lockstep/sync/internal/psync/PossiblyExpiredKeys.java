@@ -42,10 +42,10 @@ import org.jspecify.annotations.Nullable;
 final class PossiblyExpiredKeys {
     /* While a copy is behind, expiry times are written with grace. But a key from before has its true time, and may expire in the
      * target although the source has renewed it. So the target is asked about each key when the stream first names it. An existing
-     * key gets grace. A missing key may be new, and be created by this very command. Or it has expired in the target, where a command
-     * that only adds to it at the source creates it anew. If the source has not renewed that key, it expires there too, and the stream
-     * deletes it. So a missing key is in doubt only once it is renewed, or another key is computed from it. A key that a command
-     * replaces as a whole equals the source's.
+     * key gets grace. A missing key may be new, so that this very command creates it. Or it has expired in the target. A command such
+     * as RPUSH then starts a new key there, although it adds to the old one at the source. That does no harm unless the source renews
+     * the key: otherwise the key expires at the source too, and the stream deletes it. So a missing key is in doubt only once the
+     * source renews it, or computes another key from it. A key that a command replaces as a whole equals the source's.
      *
      * All this happens before the units are applied, so the keys in doubt are stored before any crash can lose them. */
 
