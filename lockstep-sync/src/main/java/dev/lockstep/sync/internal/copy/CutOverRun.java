@@ -33,6 +33,8 @@ final class CutOverRun implements AutoCloseable {
     private final SourceCopier copier;
     private final CopyContext context;
     private final SourcePause pause;
+    private final WriteStop stop;
+    private final Runnable stopTheWriters;
     private final Proof proof;
     private final Consumer<String> steps;
     private final HandOver handOver;
@@ -51,7 +53,15 @@ final class CutOverRun implements AutoCloseable {
     private Supplier<@Nullable String> lacking = () -> null;
 
     /** @param steps receives a line for the user at each step */
-    CutOverRun(RunningCopy copy, SourcePause pause, Proof proof, Consumer<String> steps) {
+    CutOverRun(
+            RunningCopy copy,
+            SourcePause pause,
+            WriteStop stop,
+            Proof proof,
+            Consumer<String> steps,
+            Runnable stopTheWriters) {
+        this.stop = stop;
+        this.stopTheWriters = stopTheWriters;
         this.copy = copy;
         this.copier = copy.copier();
         this.context = copy.context();
@@ -64,6 +74,9 @@ final class CutOverRun implements AutoCloseable {
     CutOver run(Duration hold) throws InterruptedException {
         awaitInStep();
         pause.checkSentinels();
+        if (stop == WriteStop.ASK) {
+            stopTheWriters.run();
+        }
         Step step = Step.COMPARE_EARLY;
         while (true) {
             switch (step) {

@@ -154,8 +154,19 @@ public final class RunningCopy implements AutoCloseable {
 
     /** @param steps receives a line for the user at each step */
     public CutOver cutOver(Duration hold, Proof proof, Consumer<String> steps) throws InterruptedException {
-        SourcePause pause = new SourcePause(source, !context.options().writesStopped, context::now);
-        CutOverRun run = new CutOverRun(this, pause, proof, steps);
+        WriteStop stop = context.options().writesStopped ? WriteStop.STOPPED : WriteStop.PAUSE;
+        return cutOver(hold, stop, proof, steps, () -> {});
+    }
+
+    /**
+     * @param steps receives a line for the user at each step
+     * @param stopTheWriters with {@link WriteStop#ASK}, is run once when the operator must stop the writers
+     * @throws InterruptedException if an interrupt has called the cut-over off
+     */
+    public CutOver cutOver(Duration hold, WriteStop stop, Proof proof, Consumer<String> steps, Runnable stopTheWriters)
+            throws InterruptedException {
+        SourcePause pause = new SourcePause(source, stop == WriteStop.PAUSE, context::now);
+        CutOverRun run = new CutOverRun(this, pause, stop, proof, steps, stopTheWriters);
         boolean done = false;
         try (pause) {
             CutOver end = run.run(hold);
