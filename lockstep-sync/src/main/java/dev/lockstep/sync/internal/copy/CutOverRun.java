@@ -48,6 +48,7 @@ final class CutOverRun implements AutoCloseable {
     private Map<String, Long> writesBefore = Map.of();
     private List<PausedAt> positions = List.of();
     private long setbacksBefore;
+    private boolean endedCopy;
 
     /** Says what the target lacks, as text for the user; null if it has everything. */
     private Supplier<@Nullable String> lacking = () -> null;
@@ -56,6 +57,7 @@ final class CutOverRun implements AutoCloseable {
     CutOverRun(
             RunningCopy copy,
             SourcePause pause,
+            HandOver handOver,
             WriteStop stop,
             Proof proof,
             Consumer<String> steps,
@@ -68,7 +70,7 @@ final class CutOverRun implements AutoCloseable {
         this.pause = pause;
         this.proof = proof;
         this.steps = steps;
-        this.handOver = new HandOver(copy.keeper(), context);
+        this.handOver = handOver;
     }
 
     CutOver run(Duration hold) throws InterruptedException {
@@ -93,6 +95,11 @@ final class CutOverRun implements AutoCloseable {
                 }
             }
         }
+    }
+
+    /** Whether the copier was closed. It stays closed, even if the cut-over has failed afterwards. */
+    boolean hasEndedCopy() {
+        return endedCopy;
     }
 
     private void awaitInStep() throws InterruptedException {
@@ -189,6 +196,7 @@ final class CutOverRun implements AutoCloseable {
     }
 
     private Step endCopy() throws InterruptedException {
+        endedCopy = true;
         copier.close();
         copier.throwFailure();
         pause.checkNow();

@@ -166,7 +166,8 @@ public final class RunningCopy implements AutoCloseable {
     public CutOver cutOver(Duration hold, WriteStop stop, Proof proof, Consumer<String> steps, Runnable stopTheWriters)
             throws InterruptedException {
         SourcePause pause = new SourcePause(source, stop == WriteStop.PAUSE, context::now);
-        CutOverRun run = new CutOverRun(this, pause, stop, proof, steps, stopTheWriters);
+        CutOverRun run =
+                new CutOverRun(this, pause, new HandOver(keeper, context), stop, proof, steps, stopTheWriters);
         boolean done = false;
         try (pause) {
             CutOver end = run.run(hold);
