@@ -7,6 +7,7 @@ import java.net.URLEncoder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -26,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  * ends. Thread-safe.
  */
 public final class LocalDeployment implements AutoCloseable {
+    /** A client whose sockets are bound to this local address passes no {@link #clientLink}, and so has no {@link #distance}. */
+    public static final String NEAR_ADDRESS = Network.NEAR_ADDRESS;
+
     /** How many nodes of a cluster its URI names; the others are learnt from these. */
     private static final int SEEDS = 3;
 
@@ -490,6 +494,17 @@ public final class LocalDeployment implements AutoCloseable {
      */
     public Link clientLink(LocalServer server) {
         return foundry.network().link(Network.APPLICATION, server.name());
+    }
+
+    /**
+     * Slows the {@link #clientLink} of every node and Sentinel that the deployment has, as if the application were far away. The servers
+     * stay near each other.
+     *
+     * @param roundTrip how much later a reply arrives; zero for no delay
+     * @throws IllegalStateException when the deployment was not started with {@link LocalRedis#links}
+     */
+    public void distance(Duration roundTrip) {
+        servers().forEach(server -> clientLink(server).slow(roundTrip.dividedBy(2)));
     }
 
     /** The directory in which each server has a folder of its name, with its configuration, data and log. */

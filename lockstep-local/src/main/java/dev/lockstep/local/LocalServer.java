@@ -66,6 +66,11 @@ public final class LocalServer {
         return spec.ports().told();
     }
 
+    /** The port on which the process itself listens. A connection to it bypasses any link and its faults. */
+    public int directPort() {
+        return spec.ports().own();
+    }
+
     /** The id of the current process, or of the last one. */
     public long pid() {
         return process().pid();

@@ -11,10 +11,12 @@ import java.util.concurrent.CopyOnWriteArrayList;
  * The proxies in front of one deployment's servers, and the links between all parties.
  *
  * <p>A proxy can hold the bytes between two servers only if it can identify the caller. So every server connects from its own loopback
- * address, 127.0.x.y, and any other address is the application. This works only on Linux: other systems have just 127.0.0.1.
+ * address, 127.0.x.y, and any other address but {@link #NEAR_ADDRESS} is the application. This works only on Linux: other systems have
+ * just 127.0.0.1.
  */
 final class Network implements AutoCloseable {
     static final String APPLICATION = "app";
+    static final String NEAR_ADDRESS = "127.0.0.2";
 
     private final Map<String, String> namesByAddress = new ConcurrentHashMap<>();
     private final Map<String, Link> links = new ConcurrentHashMap<>();
@@ -42,7 +44,8 @@ final class Network implements AutoCloseable {
 
     private Link linkOf(String server, SocketChannel caller) {
         String address = caller.socket().getInetAddress().getHostAddress();
-        return link(namesByAddress.getOrDefault(address, APPLICATION), server);
+        String stranger = address.equals(NEAR_ADDRESS) ? "near" : APPLICATION;
+        return link(namesByAddress.getOrDefault(address, stranger), server);
     }
 
     /** The link between two names, in whichever order. */

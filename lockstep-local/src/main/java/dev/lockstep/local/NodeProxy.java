@@ -7,8 +7,10 @@ import java.nio.channels.Selector;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -39,6 +41,7 @@ final class NodeProxy implements AutoCloseable {
     // Only the proxy's own thread touches these.
     private final ByteBuffer buffer = ByteBuffer.allocateDirect(64 * 1024);
     private final Set<Passage> relays = new LinkedHashSet<>();
+    private final Map<Passage, Long> dueNanos = new HashMap<>();
     private @Nullable ServerSocketChannel listener;
     private boolean changed;
     private boolean closed;
@@ -126,6 +129,7 @@ final class NodeProxy implements AutoCloseable {
 
     void forget(Passage passage) {
         relays.remove(passage);
+        dueNanos.remove(passage);
     }
 
     /** Makes the proxy look at the faults again; when this returns, no byte passes that should not. */
@@ -175,7 +179,7 @@ final class NodeProxy implements AutoCloseable {
                 for (Runnable task = tasks.poll(); task != null; task = tasks.poll()) {
                     task.run();
                 }
-                boolean all = changed || nextDue != Long.MAX_VALUE;
+                boolean all = changed;
                 changed = false;
                 if (!closed) {
                     nextDue = step(all);
@@ -215,13 +219,21 @@ final class NodeProxy implements AutoCloseable {
         if (all) {
             ready.addAll(relays);
         }
-        long nextDue = Long.MAX_VALUE;
         long now = System.nanoTime();
+        dueNanos.forEach((relay, due) -> {
+            if (now - due >= 0) {
+                ready.add(relay);
+            }
+        });
         for (Passage relay : ready) {
             long due = relay.move(buffer, now);
-            nextDue = Math.min(nextDue, due);
+            if (due == Long.MAX_VALUE) {
+                dueNanos.remove(relay);
+            } else {
+                dueNanos.put(relay, due);
+            }
         }
-        return nextDue;
+        return dueNanos.values().stream().mapToLong(Long::longValue).min().orElse(Long.MAX_VALUE);
     }
 
     private void accept(Set<Passage> ready) {

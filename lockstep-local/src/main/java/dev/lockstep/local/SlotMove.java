@@ -223,7 +223,8 @@ public final class SlotMove {
         private void moveKeys(int slot) {
             while (source.call(slot, "CLUSTER", "GETKEYSINSLOT", "" + slot, "" + keysPerStep) instanceof List<?> keys
                     && !keys.isEmpty()) {
-                List<String> migrate = new ArrayList<>(List.of("MIGRATE", to.host(), "" + to.port(), "", "0"));
+                // MIGRATE does not connect from the server's own address, so a proxy would take it for the application.
+                List<String> migrate = new ArrayList<>(List.of("MIGRATE", to.host(), "" + to.directPort(), "", "0"));
                 migrate.addAll(List.of("" + migrateTimeout.toMillis(), "REPLACE"));
                 Login login = to.spec().endpoint().login();
                 if (login != null) {

@@ -5,7 +5,8 @@
  * {@link dev.lockstep.local.LocalDeployment}, whose {@link dev.lockstep.local.LocalServer servers} can be killed, frozen
  * and started again, and whose {@link dev.lockstep.local.Link links} can be cut and slowed. {@link dev.lockstep.local.SlotMove} reshards a cluster.
  * {@link dev.lockstep.local.LocalEndpoint} puts one address in front of the servers, as a managed service or a proxy does.
- * {@link dev.lockstep.local.LocalProcess} runs an application that can be frozen, too.
+ * {@link dev.lockstep.local.LocalProcess} runs an application that can be frozen, too. {@link dev.lockstep.local.SampleLoad} has the
+ * commands of a typical one.
  * {@link dev.lockstep.local.LocalRedisExtension} runs one for the tests of a class, or of all classes.
  *
  * <p>Promise: a deployment that has started is complete (replicas in sync, every Sentinel sees all, every node of a cluster reports it

@@ -6,6 +6,9 @@ import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.net.ConnectException;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -101,6 +104,37 @@ class LinksIT {
             assertThat(connection.call("SET", "large", large)).isEqualTo("OK");
             redis.clientLink(node).heal();
             assertThat(connection.call("GET", "large")).isEqualTo(large);
+        }
+    }
+
+    @Test
+    void aDistanceLiesOnlyBetweenTheApplicationAndTheServers() throws Exception {
+        try (LocalDeployment redis =
+                LocalRedis.cluster().replicas(0).links(true).start()) {
+            LocalServer from = redis.primary(0);
+            LocalServer to = redis.primary(16_383);
+            from.command("SET", "", "the empty key has slot 0");
+            redis.distance(Duration.ofHours(1));
+
+            for (LocalServer server : redis.servers()) {
+                assertNoAnswer(send(connect(server), "PING"));
+                InetAddress near = InetAddress.getByName(LocalDeployment.NEAR_ADDRESS);
+                assertAnswers(new Socket(server.host(), server.port(), near, 0));
+                assertAnswers(new Socket(server.host(), server.directPort()));
+            }
+            redis.moveSlots(from, to, 0, 0).run();
+            assertThat(to.command("EXISTS", "")).isEqualTo(1L);
+
+            redis.distance(Duration.ZERO);
+            assertThat(connect(to).call("PING")).isEqualTo("PONG");
+        }
+    }
+
+    private static void assertAnswers(Socket socket) throws IOException {
+        try (socket) {
+            socket.setSoTimeout((int) BOUND.toMillis());
+            socket.getOutputStream().write("PING\r\n".getBytes(StandardCharsets.US_ASCII));
+            assertThat(socket.getInputStream().readNBytes(5)).asString().isEqualTo("+PONG");
         }
     }
 
