@@ -13,6 +13,7 @@ import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.NodeAddress;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Clock;
@@ -108,9 +109,14 @@ public final class Backup {
         return with(next -> next.ignoresSourceMemory = ignore);
     }
 
-    /** As {@link SyncSettings#psyncCommand}. */
+    /** As {@link SyncSettings#psyncCommand(String)}. */
     public Backup psyncCommand(String name) {
-        return with(next -> next.psyncCommand = SyncSettings.psyncName(name));
+        return with(next -> next.psync = next.psync.with(name));
+    }
+
+    /** As {@link SyncSettings#psyncCommand(NodeAddress, String)}. */
+    public Backup psyncCommand(NodeAddress node, String name) {
+        return with(next -> next.psync = next.psync.with(node, name));
     }
 
     public Backup listener(BackupListener listener) {

@@ -24,8 +24,19 @@ public record Preflight(List<Finding> findings) {
      *
      * @param seen what there is, and why it matters
      * @param advice what to do; empty if nothing has to be done
+     * @param unchecked whether it warns of a check that could not be made, or only in part; the copy may still fail for that cause
      */
-    public record Finding(Weight weight, String seen, String advice) {
+    public record Finding(Weight weight, String seen, String advice, boolean unchecked) {
+
+        /** The result of a check that was made. */
+        public Finding(Weight weight, String seen, String advice) {
+            this(weight, seen, advice, false);
+        }
+
+        /** The warning of a check that could not be made. */
+        public static Finding unchecked(String seen, String advice) {
+            return new Finding(Weight.WARNING, seen, advice, true);
+        }
 
         /** What was seen, followed by the advice. */
         @Override
@@ -38,7 +49,7 @@ public record Preflight(List<Finding> findings) {
         findings = List.copyOf(findings);
     }
 
-    /** Whether no finding prevents the copy. */
+    /** Whether no finding prevents the copy. Some may be {@link Finding#unchecked()}. */
     public boolean isClear() {
         return obstacles().isEmpty();
     }

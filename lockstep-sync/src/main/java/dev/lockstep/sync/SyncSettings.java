@@ -7,6 +7,7 @@ import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NodeAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
@@ -94,6 +95,14 @@ public final class SyncSettings {
     }
 
     /**
+     * Says that {@link Sync#cutOver} will end this copy. {@link #preflight} and {@link #start} then fail for what would make the
+     * cut-over fail, before anything is copied. Off if not set; the cut-over checks the same when it begins.
+     */
+    public SyncSettings endsByCutOver(boolean ends) {
+        return with(next -> next.endsByCutOver = ends);
+    }
+
+    /**
      * For a source that cannot pause writes: the caller stops them before {@link Sync#cutOver}. That then pauses nothing, compares
      * every key, and fails if the source's command counters show a write meanwhile. Off if not set.
      */
@@ -107,15 +116,20 @@ public final class SyncSettings {
      * @throws IllegalArgumentException if it is blank
      */
     public SyncSettings psyncCommand(String name) {
-        return with(next -> next.psyncCommand = psyncName(name));
+        return with(next -> next.psync = next.psync.with(name));
     }
 
-    static String psyncName(String name) {
-        if (name.isBlank()) {
-            throw new IllegalArgumentException(
-                    "The name of the PSYNC command is empty; expected the name that the source gave it");
-        }
-        return name.strip();
+    /**
+     * As {@link #psyncCommand(String)}, for one node of a source that has another name at each. In each shard the copy prefers the
+     * nodes that were named.
+     */
+    public SyncSettings psyncCommand(NodeAddress node, String name) {
+        return with(next -> next.psync = next.psync.with(node, name));
+    }
+
+    /** How the source is copied; {@link Way#AUTO} if not set. A copy that has begun by {@code PSYNC} cannot go on key by key. */
+    public SyncSettings way(Way way) {
+        return with(next -> next.way = Objects.requireNonNull(way, "way"));
     }
 
     /**

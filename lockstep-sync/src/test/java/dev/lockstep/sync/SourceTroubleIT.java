@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.source.PsyncName;
+import dev.lockstep.sync.internal.server.PsyncName;
 import dev.lockstep.sync.internal.source.SourceSettings;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -129,6 +129,14 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(names = "--psync-command", paramLabel = "NAME", description = "As for sync.", order = 11)
     private String psyncCommand = "PSYNC";
 
+    @Option(
+            names = "--psync-command-at",
+            paramLabel = "NODE=NAME",
+            description = "As for sync.",
+            converter = NodePsync.Converter.class,
+            order = 11)
+    private NodePsync[] psyncCommandAt = {};
+
     @Option(names = "--log", description = "Print each event on stderr with the time and a level.", order = 12)
     private boolean log;
 
@@ -192,6 +200,9 @@ public final class BackupCommand implements Callable<Integer> {
                         output.event(Level.WARN, text);
                     }
                 });
+        for (NodePsync each : psyncCommandAt) {
+            backup = backup.psyncCommand(each.node(), each.name());
+        }
         if (after != null && !(Files.isRegularFile(after) && Files.isExecutable(after))) {
             throw common.misuse("--after is not the path of a program that this user may run."
                     + " For a command with arguments, write a script");

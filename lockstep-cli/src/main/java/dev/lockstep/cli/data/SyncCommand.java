@@ -15,6 +15,7 @@ import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.SyncSettings;
+import dev.lockstep.sync.Way;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.TopologyException;
@@ -68,7 +69,9 @@ public final class SyncCommand implements Callable<Integer> {
             "--spool-size",
             "--ignore-source-memory",
             "--accept-loss",
+            "--way",
             "--psync-command",
+            "--psync-command-at",
             "--cut-over",
             "--compare-paused",
             "--writes-stopped",
@@ -150,11 +153,29 @@ public final class SyncCommand implements Callable<Integer> {
     private String[] lose = {};
 
     @Option(
+            names = "--way",
+            paramLabel = "WAY",
+            description =
+                    "psync: copy as a replica does. key-by-key: read each key that changes, which promises less. Default: auto,"
+                            + " which is psync unless the source refuses it.",
+            converter = TypedWay.class,
+            order = 17)
+    private Way way = Way.AUTO;
+
+    @Option(
             names = "--psync-command",
             paramLabel = "NAME",
             description = "The name of PSYNC at the source, if it was renamed there. Default: PSYNC.",
             order = 17)
     private String psyncCommand = "PSYNC";
+
+    @Option(
+            names = "--psync-command-at",
+            paramLabel = "NODE=NAME",
+            description = "The same for one node, given as HOST:PORT. Can be repeated.",
+            converter = NodePsync.Converter.class,
+            order = 17)
+    private NodePsync[] psyncCommandAt = {};
 
     @Option(
             names = "--salvage",
@@ -272,9 +293,14 @@ public final class SyncCommand implements Callable<Integer> {
                 .bytesPerSecond(rate.bytes())
                 .ignoreSourceMemory(ignoreSourceMemory)
                 .acceptLoss(acceptLoss)
+                .endsByCutOver(cutOver)
                 .writesStopped(writesStopped)
                 .lose(lose)
+                .way(way)
                 .psyncCommand(psyncCommand);
+        for (NodePsync each : psyncCommandAt) {
+            settings = settings.psyncCommand(each.node(), each.name());
+        }
         settings = common.isGiven("--existing") ? settings.existing(existing) : settings;
         settings = spool == null ? settings : settings.spool(spool);
         return spoolSize == null ? settings : settings.spoolBytes(spoolSize);

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.backup;
 
 import dev.lockstep.sync.BackupListener;
+import dev.lockstep.sync.internal.server.PsyncName;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
@@ -20,7 +21,7 @@ public final class BackupOptions implements Cloneable {
     public boolean packs;
     public boolean ignoresSourceMemory;
     public List<String> after = List.of();
-    public String psyncCommand = "PSYNC";
+    public PsyncName psync = PsyncName.USUAL;
     public BackupListener listener = BackupListener.NONE;
 
     /** A changed copy of these options. */

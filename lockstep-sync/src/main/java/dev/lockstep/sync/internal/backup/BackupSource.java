@@ -8,7 +8,6 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.server.ShardNodes;
-import dev.lockstep.sync.internal.source.PsyncName;
 import dev.lockstep.sync.internal.source.PsyncOffer;
 import dev.lockstep.sync.internal.source.PsyncSources;
 import dev.lockstep.sync.internal.source.SourceChecks;
@@ -45,7 +44,7 @@ public final class BackupSource implements AutoCloseable {
 
     private List<NodeAddress> nodesToReplicate() {
         return shards().stream()
-                .flatMap(shard -> ShardNodes.nodeToReplicate(shard).stream())
+                .flatMap(shard -> options.psync.nodeToReplicate(shard).stream())
                 .toList();
     }
 
@@ -54,7 +53,7 @@ public final class BackupSource implements AutoCloseable {
     }
 
     PsyncSources streams(Clock clock) {
-        return new PsyncSources(streams, options.psyncCommand, clock::millis);
+        return new PsyncSources(streams, options.psync, clock::millis);
     }
 
     TrueNames names() {
@@ -71,7 +70,7 @@ public final class BackupSource implements AutoCloseable {
     /** Checks that a backup can read the source without harming it, and takes the folder. */
     public Archive open(Path folder, Instant now) throws IOException, RetryLaterException, InterruptedException {
         List<NodeAddress> nodes = nodesToReplicate();
-        PsyncOffer offer = PsyncOffer.of(source, nodes, new PsyncName(options.psyncCommand));
+        PsyncOffer offer = PsyncOffer.of(source, nodes, options.psync);
         if (offer.verdict() == PsyncOffer.Verdict.REFUSED) {
             throw new SyncException(
                     "A backup needs PSYNC, and " + offer.why() + ". Grant the user +psync and +replconf."

@@ -11,6 +11,7 @@ import dev.lockstep.sync.internal.keywise.KeywiseCopier;
 import dev.lockstep.sync.internal.keywise.WriteCounts;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.EarlyProof;
+import dev.lockstep.sync.internal.preflight.CutOverChecks;
 import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Position;
@@ -75,7 +76,7 @@ final class CutOverRun implements AutoCloseable {
 
     CutOver run(Duration hold) throws InterruptedException {
         awaitInStep();
-        pause.checkSentinels();
+        new CutOverChecks(copy.source(), context.target(), context.options()).require(pause.pauses());
         if (stop == WriteStop.ASK) {
             stopTheWriters.run();
         }

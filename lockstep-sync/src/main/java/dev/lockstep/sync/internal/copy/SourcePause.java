@@ -77,13 +77,6 @@ final class SourcePause implements AutoCloseable {
         thread.setDaemon(true);
     }
 
-    /** @throws OperatorNeededException if the sentinels would replace a paused primary */
-    void checkSentinels() throws InterruptedException {
-        if (pauses) {
-            SentinelTimeoutCheck.check(source);
-        }
-    }
-
     boolean pauses() {
         return pauses;
     }

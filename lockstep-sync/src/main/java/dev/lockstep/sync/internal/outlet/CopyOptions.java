@@ -2,8 +2,10 @@ package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.SyncListener;
+import dev.lockstep.sync.Way;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.rdb.Loss;
+import dev.lockstep.sync.internal.server.PsyncName;
 import dev.lockstep.sync.internal.server.RateLimiter;
 import dev.lockstep.topology.Deployment;
 import java.nio.charset.StandardCharsets;
@@ -33,9 +35,11 @@ public final class CopyOptions implements Cloneable {
     public SyncListener listener = SyncListener.NONE;
     public boolean ignoresSourceMemory;
     public boolean acceptsLoss;
+    public boolean endsByCutOver;
     public boolean writesStopped;
     public Set<Loss> losses = Set.of();
-    public String psyncCommand = "PSYNC";
+    public Way way = Way.AUTO;
+    public PsyncName psync = PsyncName.USUAL;
 
     /** How often a copy key by key scans all keys to check the source's notifications. Only tests shorten it. */
     public Duration checkEvery = Duration.ofMinutes(1);

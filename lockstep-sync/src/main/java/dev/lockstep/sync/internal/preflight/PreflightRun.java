@@ -12,14 +12,13 @@ import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
+import dev.lockstep.sync.internal.server.PsyncName;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
-import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.source.KeyConflicts;
-import dev.lockstep.sync.internal.source.PsyncName;
 import dev.lockstep.sync.internal.source.PsyncOffer;
 import dev.lockstep.sync.internal.source.SourceChecks;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -65,11 +64,11 @@ public final class PreflightRun {
     /** Whether the nodes that a copy would replicate from allow that. */
     public PsyncOffer offer() throws InterruptedException {
         List<NodeAddress> nodes = source.shardsWithSlots().stream()
-                .flatMap(shard -> ShardNodes.nodeToReplicate(shard).stream())
+                .flatMap(shard -> psync().nodeToReplicate(shard).stream())
                 .toList();
         PsyncOffer offer = PsyncOffer.of(source, nodes, psync());
         // The answer decides between PSYNC and key by key for the whole run, so an unclear one is worth a retry.
-        for (int again = 0; again < 2 && offer.verdict() == PsyncOffer.Verdict.UNKNOWN; again++) {
+        for (int again = 0; again < 2 && offer.verdict() == PsyncOffer.Verdict.NOT_READY; again++) {
             Thread.sleep(ASK_AGAIN_MILLIS);
             offer = PsyncOffer.of(source, nodes, psync());
         }
@@ -78,7 +77,7 @@ public final class PreflightRun {
 
     /** @param storedRecord the target's record of a copy from this source */
     public CopyWay way(PsyncOffer offer, CopyRecord storedRecord) {
-        return CopyWay.of(offer, psync().isRenamed(), storedRecord.shards());
+        return CopyWay.of(options.way, offer, psync().isRenamed(), storedRecord.shards());
     }
 
     private OwnKeys own() {
@@ -86,7 +85,7 @@ public final class PreflightRun {
     }
 
     private PsyncName psync() {
-        return new PsyncName(options.psyncCommand);
+        return options.psync;
     }
 
     /**

@@ -76,7 +76,7 @@ final class ServerInspection {
      * Uses {@code ACL DRYRUN} where the server has it, else queues the commands in a transaction and discards that. If the user may
      * not call DISCARD, the transaction lasts until the connection closes, so this must be the last question.
      */
-    private ServerFacts.Rights rights(List<CommandWords> needed) throws RetryLaterException, InterruptedException {
+    ServerFacts.Rights rights(List<CommandWords> needed) throws RetryLaterException, InterruptedException {
         String user = server.askOrError("ACL", "WHOAMI").string();
         List<String> lacking = new ArrayList<>();
         List<String> absent = new ArrayList<>();

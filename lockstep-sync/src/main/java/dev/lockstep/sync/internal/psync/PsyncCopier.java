@@ -43,7 +43,7 @@ public final class PsyncCopier implements SourceCopier {
         this.source = source;
         this.context = context;
         this.events = events;
-        this.psync = new PsyncSources(source, context.options().psyncCommand, context.wallClock());
+        this.psync = new PsyncSources(source, context.options().psync, context.wallClock());
         this.spools = context.options()
                 .spoolFolder(source.deployment(), context.target().deployment());
         this.supervisor = new ShardSupervisor(this, source, context);

@@ -8,7 +8,9 @@ import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Shard;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Reads facts about a shard from its topology. Pure functions. */
@@ -31,14 +33,15 @@ public final class ShardNodes {
         return primary == null ? null : primary.position();
     }
 
-    /** The node to replicate from: a replica that is in step, else the primary; none if no node answers. */
-    public static Optional<NodeAddress> nodeToReplicate(Shard shard) {
-        return shard.replicas().stream()
-                .filter(node ->
-                        node.reachable() && node.info() != null && node.info().linkUp())
-                .findFirst()
-                .or(() -> Optional.ofNullable(shard.primary()).filter(Node::reachable))
-                .map(Node::address);
+    /** The node to replicate from, among the chosen ones: a replica that is in step, else the primary; none if none answers. */
+    static Optional<NodeAddress> nodeToReplicate(Shard shard, Predicate<NodeAddress> chosen) {
+        Stream<Node> inStep = shard.replicas().stream()
+                .filter(node -> node.info() != null && node.info().linkUp());
+        return Stream.concat(inStep, Stream.ofNullable(shard.primary()))
+                .filter(Node::reachable)
+                .map(Node::address)
+                .filter(chosen)
+                .findFirst();
     }
 
     /** The history of a shard's primary, and the one that it continues. */

@@ -2,10 +2,10 @@ package dev.lockstep.sync.internal.source;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.ChangeFeed;
+import dev.lockstep.sync.internal.server.CommandTrial;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import java.util.List;
@@ -43,14 +43,9 @@ public record ChangeDetection(Kind kind, boolean certain, String why) {
     /** The best kind that all of these primaries allow. Changes nothing there. */
     public static ChangeDetection offeredBy(ServerAccess source, List<NodeAddress> primaries)
             throws RetryLaterException, InterruptedException {
-        String noTracking;
-        try {
-            for (NodeAddress node : primaries) {
-                ChangeFeed.tracking(source, node, IGNORE).close();
-            }
+        String noTracking = trackingRefusal(source, primaries);
+        if (noTracking == null) {
             return new ChangeDetection(Kind.TRACKING, true, "");
-        } catch (OperatorNeededException e) {
-            noTracking = String.valueOf(e.getMessage()).strip();
         }
         boolean certain = true;
         for (NodeAddress node : primaries) {
@@ -64,12 +59,33 @@ public record ChangeDetection(Kind kind, boolean certain, String why) {
                                     + "', and would have to hold E and A");
                 }
                 certain &= flags != null;
-                ChangeFeed.events(source, node, IGNORE).close();
-            } catch (OperatorNeededException e) {
-                return new ChangeDetection(Kind.NONE, false, noTracking + "; " + e.getMessage());
+            }
+            String noEvents = CommandTrial.refusal(
+                    source,
+                    node,
+                    "PSUBSCRIBE",
+                    () -> ChangeFeed.events(source, node, IGNORE).close());
+            if (noEvents != null) {
+                return new ChangeDetection(Kind.NONE, false, noTracking + "; " + noEvents);
             }
         }
         return new ChangeDetection(Kind.EVENTS, certain, noTracking);
+    }
+
+    /** How one of these primaries refuses to track changes; null if none does. */
+    public static @Nullable String trackingRefusal(ServerAccess access, List<NodeAddress> primaries)
+            throws RetryLaterException, InterruptedException {
+        for (NodeAddress node : primaries) {
+            String refusal = CommandTrial.refusal(
+                    access,
+                    node,
+                    "HELLO 3 or CLIENT TRACKING",
+                    () -> ChangeFeed.tracking(access, node, IGNORE).close());
+            if (refusal != null) {
+                return refusal;
+            }
+        }
+        return null;
     }
 
     /** Whether a reply to {@link #GET_SETTING} shows that the server sends an event for each change. */

@@ -147,11 +147,11 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
             return;
         }
         Generation current = spool.current();
-        CommandWords command = settings.psync().command("?", "-1");
+        CommandWords command = settings.psync().at(node).command("?", "-1");
         if (current != null && current.canContinue()) {
             generation = current;
             if (server == null || current.isContinuedBy(server)) {
-                command = settings.psync().command(current.history(), Long.toString(current.end() + 1));
+                command = settings.psync().at(node).command(current.history(), Long.toString(current.end() + 1));
             }
         }
         link().stream(command, this::received);
@@ -314,7 +314,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         if (isOver()) {
             return;
         }
-        String why = PsyncRefusal.explain(node, error, settings.psync().hiddenIn(error));
+        String why = PsyncRefusal.explain(node, error, settings.psync().at(node).hiddenIn(error));
         if (PsyncRefusal.isFinal(error)) {
             owner.stop(why);
         } else {

@@ -1,6 +1,8 @@
 package dev.lockstep.sync.internal.source;
 
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.server.CommandTrial;
+import dev.lockstep.sync.internal.server.PsyncName;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
@@ -24,64 +26,90 @@ public record PsyncOffer(Verdict verdict, String why) {
     private static final PsyncOffer OFFERED = new PsyncOffer(Verdict.OFFERED, "");
     private static final CommandWords PING = CommandWords.of("PING");
     private static final Pattern PSYNC_HAS_RUN = Pattern.compile("pending output|not an integer");
-    private static final Pattern PERMANENT = Pattern.compile(
-            "(?i)^NOPERM|unknown command|not allowed|not supported?|unsupported|disabled|forbidden|denied");
+    private static final Pattern NOT_IN_TRANSACTION =
+            Pattern.compile("(?i)\\b(in|inside|within) (a )?(transaction|multi)");
 
     /** From the best to the worst. */
     public enum Verdict {
         OFFERED,
-        /** The server did not answer, or with an error that may pass. */
+        /** The server cannot be asked without a snapshot, and waiting does not help. */
         UNKNOWN,
+        /** The server did not answer, or with an error that passes. */
+        NOT_READY,
         REFUSED
     }
 
     /** The worst offer of these nodes. */
     public static PsyncOffer of(ServerAccess source, List<NodeAddress> nodes, PsyncName name)
             throws InterruptedException {
-        PsyncOffer worst = nodes.isEmpty() ? new PsyncOffer(Verdict.UNKNOWN, "no node answers") : OFFERED;
+        PsyncOffer worst = nodes.isEmpty() ? new PsyncOffer(Verdict.NOT_READY, "no node answers") : OFFERED;
         for (NodeAddress node : nodes) {
-            PsyncOffer offer;
-            try {
-                offer = ask(source, node, name);
-            } catch (RetryLaterException e) {
-                offer = new PsyncOffer(Verdict.UNKNOWN, String.valueOf(e.getMessage()));
+            PsyncOffer offer = new Trial(source, node, name.at(node)).offer();
+            if (offer.verdict == Verdict.REFUSED) {
+                return offer;
             }
             worst = offer.verdict.compareTo(worst.verdict) > 0 ? offer : worst;
         }
         return worst;
     }
 
-    private static PsyncOffer ask(ServerAccess source, NodeAddress node, PsyncName name)
-            throws RetryLaterException, InterruptedException {
-        try (ServerConnection probe = source.probe(node)) {
-            Reply replconf = probe.askOrError("REPLCONF", "capa", "psync2");
-            if (probe.askOrError("MULTI") instanceof Reply.Failure failure) {
-                return new PsyncOffer(Verdict.UNKNOWN, node + " answered MULTI with: " + failure.text());
+    /** Asks one node. */
+    private static final class Trial {
+        private final ServerAccess source;
+        private final NodeAddress node;
+        private final PsyncName name;
+        private PsyncOffer unlessRefused = OFFERED;
+
+        Trial(ServerAccess source, NodeAddress node, PsyncName name) {
+            this.source = source;
+            this.node = node;
+            this.name = name;
+        }
+
+        PsyncOffer offer() throws InterruptedException {
+            try {
+                String refusal = CommandTrial.refusal(source, node, "REPLCONF or " + name, this::ask);
+                return refusal == null ? unlessRefused : new PsyncOffer(Verdict.REFUSED, refusal);
+            } catch (RetryLaterException e) {
+                // A server that refuses only writes, such as one whose memory is used up, may stay so and still
+                // replicate.
+                boolean ofWrites = e.code().isPassing() && !e.code().isPassingForReads();
+                return new PsyncOffer(ofWrites ? Verdict.UNKNOWN : Verdict.NOT_READY, String.valueOf(e.getMessage()));
             }
-            Reply reply = probe.awaitOrError(probe.send(name.command("?", "-1")), PING);
-            if (reply instanceof Reply.Failure failure && failure.text().contains("inside a transaction")) {
-                reply = outsideTransaction(source, node, name);
+        }
+
+        private void ask() throws RetryLaterException, InterruptedException {
+            unlessRefused = OFFERED;
+            try (ServerConnection probe = source.probe(node)) {
+                CommandTrial.require(probe.askOrError("REPLCONF", "capa", "psync2"), node, "REPLCONF");
+                if (!(probe.askOrError("MULTI") instanceof Reply.Failure noTransaction)) {
+                    Reply reply = probe.awaitOrError(probe.send(name.command("?", "-1")), PING);
+                    boolean isLater = reply instanceof Reply.Failure failure
+                            && NOT_IN_TRANSACTION.matcher(failure.text()).find();
+                    require(isLater ? outsideTransaction() : reply);
+                } else if (probe.facts().version().atLeast(7, 0)) {
+                    require(outsideTransaction());
+                } else {
+                    unlessRefused =
+                            new PsyncOffer(Verdict.UNKNOWN, node + " answered MULTI with: " + noTransaction.text());
+                }
             }
-            if (reply instanceof Reply.Failure failure
+        }
+
+        private Reply outsideTransaction() throws RetryLaterException, InterruptedException {
+            try (ServerConnection probe = source.probe(node)) {
+                return probe.awaitOrError(
+                        probe.sendAll(List.of(PING, name.command("?", "none"), PING))
+                                .thenApply(replies -> replies.get(1)),
+                        PING);
+            }
+        }
+
+        private void require(Reply psync) {
+            if (psync instanceof Reply.Failure failure
                     && !PSYNC_HAS_RUN.matcher(failure.text()).find()) {
-                return judge(failure, node + " answered " + name + " with: " + name.hiddenIn(failure.text()));
+                CommandTrial.require(new Reply.Failure(name.hiddenIn(failure.text())), node, name.toString());
             }
-            return replconf instanceof Reply.Failure failure
-                    ? judge(failure, node + " answered REPLCONF with: " + failure.text())
-                    : OFFERED;
         }
-    }
-
-    private static Reply outsideTransaction(ServerAccess source, NodeAddress node, PsyncName name)
-            throws RetryLaterException, InterruptedException {
-        try (ServerConnection probe = source.probe(node)) {
-            return probe.askAll(List.of(PING, name.command("?", "none"), PING)).get(1);
-        }
-    }
-
-    private static PsyncOffer judge(Reply.Failure failure, String why) {
-        boolean isPermanent =
-                !failure.isPassing() && PERMANENT.matcher(failure.text()).find();
-        return new PsyncOffer(isPermanent ? Verdict.REFUSED : Verdict.UNKNOWN, why.strip());
     }
 }

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.source;
 
+import dev.lockstep.sync.internal.server.PsyncName;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.spool.Spool;
@@ -18,13 +19,10 @@ public final class PsyncSources {
     private final ServerAccess source;
     private final SourceSettings settings;
 
-    public PsyncSources(ServerAccess source, String psyncCommand, LongSupplier wallClock) {
+    public PsyncSources(ServerAccess source, PsyncName psync, LongSupplier wallClock) {
         this.source = source;
         this.settings = SourceSettings.of(
-                "lockstep-sync",
-                source.deployment().mode() == Deployment.Mode.SENTINEL,
-                wallClock,
-                new PsyncName(psyncCommand));
+                "lockstep-sync", source.deployment().mode() == Deployment.Mode.SENTINEL, wallClock, psync);
     }
 
     public PsyncSource of(String shard, Spool spool, SourceListener listener) {
@@ -38,7 +36,8 @@ public final class PsyncSources {
                 Shard shard = source.shard(name);
                 return shard == null
                         ? null
-                        : ShardNodes.nodeToReplicate(shard)
+                        : settings.psync()
+                                .nodeToReplicate(shard)
                                 .orElseThrow(() ->
                                         new OperatorNeededException("no node answers: " + ShardNodes.describe(shard)));
             }

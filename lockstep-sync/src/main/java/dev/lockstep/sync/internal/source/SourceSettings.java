@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.source;
 
+import dev.lockstep.sync.internal.server.PsyncName;
 import java.time.Duration;
 import java.util.function.LongSupplier;
 

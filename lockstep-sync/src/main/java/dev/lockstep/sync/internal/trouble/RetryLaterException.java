@@ -9,6 +9,7 @@ public final class RetryLaterException extends Exception {
 
     private enum Kind {
         UNANSWERED,
+        CONNECTION_LOST,
         SLOTS_MOVING,
         OTHER
     }
@@ -44,6 +45,11 @@ public final class RetryLaterException extends Exception {
         return kind == Kind.UNANSWERED;
     }
 
+    /** Whether a connection ended, or was not made, without an error reply. A timeout of a command is neither. */
+    public boolean isConnectionLost() {
+        return kind == Kind.CONNECTION_LOST;
+    }
+
     public boolean areSlotsMoving() {
         return kind == Kind.SLOTS_MOVING;
     }
@@ -64,9 +70,10 @@ public final class RetryLaterException extends Exception {
     /** Reports the failure of a future. */
     public static RetryLaterException of(ExecutionException failure) {
         Throwable cause = failure.getCause();
-        return new RetryLaterException(
-                causes(cause == null ? failure : cause),
-                ErrorCode.of(cause instanceof ErrorReplyException reply ? reply.error() : null));
+        String why = causes(cause == null ? failure : cause);
+        return cause instanceof ErrorReplyException reply
+                ? new RetryLaterException(why, ErrorCode.of(reply.error()))
+                : new RetryLaterException(why, Kind.CONNECTION_LOST, ErrorCode.OTHER);
     }
 
     /** Joins the messages of an exception and its causes. */

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.preflight;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.sync.Way;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.source.PsyncOffer;
 import java.util.List;
@@ -15,7 +16,8 @@ class CopyWayTest {
         List<ShardRecord> records = Stream.of(snapshots)
                 .map(snapshot -> new ShardRecord(1, 1, ShardRecord.Phase.LIVE, "h", 0, 0, 0, 0, snapshot, List.of()))
                 .toList();
-        return CopyWay.of(new PsyncOffer(verdict, "why"), renamed, records).kind();
+        return CopyWay.of(Way.AUTO, new PsyncOffer(verdict, "why"), renamed, records)
+                .kind();
     }
 
     @Test

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.internal.command.CommandText;
 import dev.lockstep.sync.internal.server.Peer;
+import dev.lockstep.sync.internal.server.PsyncName;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;

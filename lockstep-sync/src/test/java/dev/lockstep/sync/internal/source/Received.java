@@ -7,6 +7,7 @@ import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.server.PsyncName;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;

@@ -1,4 +1,4 @@
-package dev.lockstep.sync.internal.copy;
+package dev.lockstep.sync.internal.preflight;
 
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;

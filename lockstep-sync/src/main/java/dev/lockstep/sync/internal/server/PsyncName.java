@@ -1,0 +1,81 @@
+package dev.lockstep.sync.internal.server;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Shard;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/** The name under which a source offers PSYNC. A service that has renamed the command treats that name as a secret. Immutable. */
+public final class PsyncName {
+
+    public static final PsyncName USUAL = new PsyncName("PSYNC", Map.of());
+
+    /** A server repeats a name that it does not know, and may cut it short. */
+    private static final Pattern ECHOED_NAME = Pattern.compile("(?is)(unknown command).*");
+
+    private final String name;
+
+    /** The nodes that have a name of their own. */
+    private final Map<NodeAddress, String> byNode;
+
+    private PsyncName(String name, Map<NodeAddress, String> byNode) {
+        this.name = name;
+        this.byNode = byNode;
+    }
+
+    /** With this name at each node that has none of its own. */
+    public PsyncName with(String other) {
+        return new PsyncName(checked(other), byNode);
+    }
+
+    /** With this name at one node. */
+    public PsyncName with(NodeAddress node, String own) {
+        Map<NodeAddress, String> names = new HashMap<>(byNode);
+        names.put(node, checked(own));
+        return new PsyncName(name, Map.copyOf(names));
+    }
+
+    private static String checked(String name) {
+        if (name.isBlank()) {
+            throw new IllegalArgumentException(
+                    "The name of the PSYNC command is empty; expected the name that the source gave it");
+        }
+        return name.strip();
+    }
+
+    /** The name at this node. The methods that send or hide a name need it. */
+    public PsyncName at(NodeAddress node) {
+        return new PsyncName(byNode.getOrDefault(node, name), Map.of());
+    }
+
+    /** The node of a shard to replicate from. Those with a name of their own come first, since the others may refuse. */
+    public Optional<NodeAddress> nodeToReplicate(Shard shard) {
+        return ShardNodes.nodeToReplicate(shard, byNode::containsKey)
+                .or(() -> ShardNodes.nodeToReplicate(shard, node -> true));
+    }
+
+    public boolean isRenamed() {
+        return !name.equalsIgnoreCase("PSYNC") || !byNode.isEmpty();
+    }
+
+    public CommandWords command(String history, String offset) {
+        return CommandWords.of(name, history, offset);
+    }
+
+    /** A server's answer without the secret. */
+    public String hiddenIn(String answer) {
+        return isRenamed()
+                ? Pattern.compile(name, Pattern.LITERAL | Pattern.CASE_INSENSITIVE)
+                        .matcher(ECHOED_NAME.matcher(answer).replaceFirst("$1"))
+                        .replaceAll("***")
+                : answer;
+    }
+
+    @Override
+    public String toString() {
+        return isRenamed() ? "the renamed PSYNC" : "PSYNC";
+    }
+}
