@@ -56,7 +56,7 @@ class ArchitectureTest {
             "Watch Http",
             "topology nearcache sync drill doctor cli local",
             "TopologyWatcher ClientExecution CopyExecution DatabaseExecution CacheProgram Sync VerifyRun Observation Asker Deadline Flow NodeProxy"
-                    + " ClientProgram Certificates RepeatedComparison WatcherLoop TopologyMonitor LoadReport LoadRun LoadProgress Backup BackupAge VerifyCommand Until AcceptOption");
+                    + " ClientProgram Certificates RepeatedComparison WatcherLoop TopologyMonitor LoadReport LoadRun ServerLinkOpener LoadProgress Backup BackupAge VerifyCommand Until AcceptOption");
 
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
     private static final Map<String, String> RANDOM = Map.of(

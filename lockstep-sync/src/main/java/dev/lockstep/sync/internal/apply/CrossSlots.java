@@ -11,6 +11,7 @@ import dev.lockstep.sync.internal.outlet.SharedLibraries;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.KeyDiffersException;
@@ -124,11 +125,9 @@ public final class CrossSlots {
         if (parts.next(to.slot())) {
             requireNotPast(parts, from.slot());
             ServerConnection node = at(from.slot());
-            long clock = node.expiries().clock(node);
-            CommandWords expiry = node.expiries().about(from.bytes());
-            CompletableFuture<Reply> expires = node.send(expiry);
+            ExpiryTimes.Asked expires = node.expiries().ask(node, from.bytes());
             byte[] value = node.ask(dump(from.bytes())).bytes();
-            long time = node.expiries().of(node.await(expires, expiry), clock);
+            long time = expires.await();
             if (value == null) {
                 throw new KeyDiffersException("the key that is renamed or copied is not there");
             }

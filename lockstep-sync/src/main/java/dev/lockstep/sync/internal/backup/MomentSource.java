@@ -31,6 +31,7 @@ final class MomentSource implements AutoCloseable {
 
     private static final CommandWords EXEC = CommandWords.of("EXEC");
     private static final int ATTEMPTS_IN_A_MOVE = 3;
+    /** By how much a pause is longer than the round trip. */
     private static final List<Integer> PAUSES_MILLIS = List.of(25, 100, 400);
     /** A server caches its clock while it works, so a pause may end this much early. */
     private static final int MARGIN_MILLIS = 5;
@@ -68,7 +69,9 @@ final class MomentSource implements AutoCloseable {
      */
     RecordedMoment exact() throws RetryLaterException, InterruptedException {
         ask(0); // no writes are paused for a moment that cannot be had
-        for (int millis : PAUSES_MILLIS) {
+        int roundTrip = (int) nodes.distance().millis();
+        for (int beyond : PAUSES_MILLIS) {
+            int millis = roundTrip + beyond;
             RecordedMoment moment = ask(millis);
             if (took.toMillis() < millis - MARGIN_MILLIS) {
                 return moment;
@@ -165,7 +168,7 @@ final class MomentSource implements AutoCloseable {
     }
 
     private List<ServerConnection> primaries() throws RetryLaterException, InterruptedException {
-        List<ServerConnection> primaries = new ArrayList<>();
+        List<Node> primaries = new ArrayList<>();
         for (Shard shard : source.shards()) {
             Node primary = shard.primary();
             if (!Recorders.mayHaveKeys(shard)) {
@@ -174,9 +177,9 @@ final class MomentSource implements AutoCloseable {
             if (primary == null || !primary.reachable()) {
                 throw new RetryLaterException("shard " + shard.name() + " had no primary that answered the backup");
             }
-            primaries.add(nodes.of(primary));
+            primaries.add(primary);
         }
-        return primaries;
+        return nodes.of(primaries);
     }
 
     /** The next moment opens the connections again. */

@@ -41,7 +41,7 @@ public final class KeyWalk {
     private final Selection selection;
     private final Step step;
     private final ArrayDeque<Place> left = new ArrayDeque<>();
-    private final Map<TargetNode, BitSet> owned = new HashMap<>();
+    private final Map<TargetNode, BitSet> owned;
     private String cursor = ScanPage.START;
 
     /** @param slots the slots of the keys' names at the source, even if that is not a cluster */
@@ -60,23 +60,17 @@ public final class KeyWalk {
         this.slots = slots;
         this.selection = selection;
         this.step = step;
-        for (TargetNode primary : primaries.all()) {
-            if (primaries.isSharded()) {
-                owned.put(primary, slotsOf(primary));
-            }
-            for (int database : databases(primary, expiring)) {
-                if ((only < 0 || database == only) && selection.hasDatabase(database)) {
-                    left.add(new Place(primary, database));
-                }
+        this.owned = primaries.isSharded() ? slotsOfEach(primaries) : Map.of();
+        for (Place place : places(expiring)) {
+            if ((only < 0 || place.database() == only) && selection.hasDatabase(place.database())) {
+                left.add(place);
             }
         }
     }
 
     /** @throws RetryLaterException if a walk could not begin, because a slot of this sharded target is open */
     public static void requireNoOpenSlots(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        for (TargetNode primary : primaries.all()) {
-            slotsOf(primary);
-        }
+        slotsOfEach(primaries);
     }
 
     public void run() throws RetryLaterException, InterruptedException {
@@ -91,19 +85,15 @@ public final class KeyWalk {
         if (place != null) {
             take(place);
         }
-        if (left.isEmpty()) {
-            for (Map.Entry<TargetNode, BitSet> before : owned.entrySet()) {
-                if (!slotsOf(before.getKey()).equals(before.getValue())) {
-                    throw moving("");
-                }
-            }
+        if (left.isEmpty() && primaries.isSharded() && !slotsOfEach(primaries).equals(owned)) {
+            throw moving("");
         }
         return !left.isEmpty();
     }
 
     private void take(Place place) throws RetryLaterException, InterruptedException {
         ServerConnection node = place.primary().connection();
-        ScanPage page = node.scan(place.database(), cursor);
+        ScanPage page = node.scanAll(place.database(), cursor);
         cursor = page.cursor();
         List<byte[]> keys = new ArrayList<>(page.keys());
         keys.removeIf(key -> !isSelected(key, place.database()));
@@ -122,30 +112,54 @@ public final class KeyWalk {
                 && slots.get(selection.sourceSlot(key));
     }
 
-    private List<Integer> databases(TargetNode primary, boolean onlyExpiring)
-            throws RetryLaterException, InterruptedException {
+    private List<Place> places(boolean onlyExpiring) throws RetryLaterException, InterruptedException {
         if (primaries.isSharded() && !onlyExpiring) {
-            return List.of(0);
+            return primaries.all().stream()
+                    .map(primary -> new Place(primary, 0))
+                    .toList();
         }
-        ServerConnection node = primary.connection();
         // The lease may expire at any time, so one transaction counts the keys and checks the lease.
-        List<Reply> replies = primaries.owns(primary, 0)
-                ? node.askInTransaction(
-                        KEYSPACE, CommandWords.of("PTTL", primaries.own().owner()))
-                : List.of(node.ask(KEYSPACE));
-        boolean leased = replies.size() > 1 && replies.get(1) instanceof Reply.Count time && time.value() >= 0;
-        List<Integer> found = new ArrayList<>();
-        for (Keyspace line : Keyspace.of(replies.get(0).info())) {
-            long expiring = line.expires() - (leased && line.database() == 0 ? 1 : 0);
-            if (!onlyExpiring || expiring > 0) {
-                found.add(line.database());
-            }
+        TargetNode first = primaries.of(0);
+        List<Reply> replies = first.connection()
+                .askInTransaction(
+                        KEYSPACE, CommandWords.of("PTTL", primaries.own().owner()));
+        boolean leased = replies.get(1) instanceof Reply.Count time && time.value() >= 0;
+        List<Place> found = new ArrayList<>(places(first, replies.get(0), leased, onlyExpiring));
+        List<TargetNode> others = primaries.all();
+        others.remove(first);
+        List<Reply> keyspaces = askEach(others, KEYSPACE);
+        for (int i = 0; i < others.size(); i++) {
+            found.addAll(places(others.get(i), keyspaces.get(i), false, onlyExpiring));
         }
         return found;
     }
 
-    private static BitSet slotsOf(TargetNode primary) throws RetryLaterException, InterruptedException {
-        SlotView view = SlotView.of(primary.connection().ask("CLUSTER", "NODES"), primary.node());
+    private static List<Place> places(TargetNode primary, Reply keyspace, boolean leased, boolean onlyExpiring) {
+        return Keyspace.of(keyspace.info()).stream()
+                .filter(line -> !onlyExpiring || line.expires() > (leased && line.database() == 0 ? 1 : 0))
+                .map(line -> new Place(primary, line.database()))
+                .toList();
+    }
+
+    private static List<Reply> askEach(List<TargetNode> nodes, CommandWords question)
+            throws RetryLaterException, InterruptedException {
+        return ServerConnection.askEach(
+                nodes.stream().map(TargetNode::connection).toList(), question);
+    }
+
+    private static Map<TargetNode, BitSet> slotsOfEach(TargetNodes primaries)
+            throws RetryLaterException, InterruptedException {
+        List<TargetNode> all = primaries.all();
+        List<Reply> replies = askEach(all, CommandWords.of("CLUSTER", "NODES"));
+        Map<TargetNode, BitSet> slots = new HashMap<>();
+        for (int i = 0; i < all.size(); i++) {
+            slots.put(all.get(i), slotsOf(all.get(i), replies.get(i)));
+        }
+        return slots;
+    }
+
+    private static BitSet slotsOf(TargetNode primary, Reply clusterNodes) throws RetryLaterException {
+        SlotView view = SlotView.of(clusterNodes, primary.node());
         if (!view.isPrimary()) {
             throw new RetryLaterException(primary.node() + " is not a primary of the target any more");
         }

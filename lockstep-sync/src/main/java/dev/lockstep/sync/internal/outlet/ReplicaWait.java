@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Shard;
 import java.util.ArrayList;
@@ -33,18 +34,18 @@ public final class ReplicaWait {
     public static ReplicaWait by(TargetNodes primaries, CopyContext context)
             throws RetryLaterException, InterruptedException {
         List<TargetNode> all = primaries.withRecords();
-        for (TargetNode primary : all) {
-
-            primary.connection().ask("SET", context.own().waitMarker(primaries.slotOf(primary)), "1");
-        }
+        ServerConnection.askEach(
+                all.stream().map(TargetNode::connection).toList(),
+                i -> CommandWords.of("SET", context.own().waitMarker(primaries.slotOf(all.get(i))), "1"));
         return new ReplicaWait(context, all);
     }
 
     /** Deletes the keys that {@link #by} writes. */
     public static void removeMarkers(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        for (TargetNode primary : primaries.all()) {
-            primary.connection().ask("DEL", primaries.own().waitMarker(primaries.slotOf(primary)));
-        }
+        List<TargetNode> all = primaries.all();
+        ServerConnection.askEach(
+                all.stream().map(TargetNode::connection).toList(),
+                i -> CommandWords.of("DEL", primaries.own().waitMarker(primaries.slotOf(all.get(i)))));
     }
 
     /** Sends WAIT, unless one is outstanding. */

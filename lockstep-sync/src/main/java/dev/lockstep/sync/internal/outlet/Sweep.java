@@ -139,12 +139,7 @@ public final class Sweep {
         if (keys.isEmpty()) {
             return;
         }
-        ServerConnection node = primary.connection();
-        ExpiryTimes expiries = node.expiries();
-        long clock = expiries.clock(node);
-        long[] times = new long[keys.size()];
-        int[] index = {0};
-        call(primary, keys, expiries.command(), null, reply -> times[index[0]++] = expiries.of(reply, clock));
+        long[] times = timesOf(primary, keys);
         List<byte[]> changed = new ArrayList<>();
         List<byte[]> newTimes = new ArrayList<>();
         for (int i = 0; i < times.length; i++) {
@@ -155,6 +150,24 @@ public final class Sweep {
             }
         }
         call(primary, changed, PEXPIREAT, newTimes, reply -> {});
+    }
+
+    private static long[] timesOf(TargetNode primary, List<byte[]> keys)
+            throws RetryLaterException, InterruptedException {
+        ServerConnection node = primary.connection();
+        ExpiryTimes expiries = node.expiries();
+        long[] times = new long[keys.size()];
+        if (expiries == ExpiryTimes.ABSOLUTE) {
+            int[] index = {0};
+            call(primary, keys, expiries.command(), null, reply -> times[index[0]++] = expiries.of(reply, 0));
+        } else {
+            List<ExpiryTimes.Asked> asked =
+                    keys.stream().map(key -> expiries.ask(node, key)).toList();
+            for (int i = 0; i < times.length; i++) {
+                times[i] = asked.get(i).await();
+            }
+        }
+        return times;
     }
 
     private KeyWalk walk(int only, KeyWalk.Step step) throws RetryLaterException, InterruptedException {

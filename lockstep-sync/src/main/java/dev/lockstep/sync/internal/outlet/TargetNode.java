@@ -198,7 +198,9 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
 
     /** A frozen server or a broken network does not close the connection. */
     private void throwIfSilent(long since) throws RetryLaterException {
-        if (clock.getAsLong() - since > timeout.toNanos()) {
+        if (link != null && link.hasMoved()) { // a large batch may need longer than any timeout
+            answeredAt = clock.getAsLong();
+        } else if (clock.getAsLong() - since > timeout.toNanos()) {
             throw new RetryLaterException(node + " has not answered for " + timeout.toMillis() + " ms");
         }
     }

@@ -3,6 +3,8 @@ package dev.lockstep.sync.internal.outlet;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.server.Distance;
+import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
@@ -152,11 +154,20 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         return byNode.values().stream().map(TargetNode::connection).toList();
     }
 
+    /** Of the farthest primary. */
+    public Distance distance() {
+        return byNode.values().stream()
+                .map(primary -> primary.link().distance())
+                .reduce(Distance.NONE, Distance::max);
+    }
+
     /** What INFO of each primary says now. */
     public List<ServerFacts> facts() throws RetryLaterException, InterruptedException {
         List<ServerFacts> facts = new ArrayList<>();
-        for (ServerConnection primary : connections()) {
-            facts.add(ServerFacts.of(primary.node(), primary.ask("INFO"), Map.of()));
+        List<ServerConnection> primaries = connections();
+        List<Reply> replies = ServerConnection.askEach(primaries, CommandWords.of("INFO"));
+        for (int i = 0; i < primaries.size(); i++) {
+            facts.add(ServerFacts.of(primaries.get(i).node(), replies.get(i), Map.of()));
         }
         return facts;
     }

@@ -32,7 +32,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
+import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -126,15 +126,13 @@ final class PossiblyExpiredKeys {
         if (asked.isEmpty()) {
             return;
         }
-        ServerConnection any = asked.values().iterator().next();
-        ExpiryTimes expiries = any.expiries();
-        long clock = expiries.clock(any);
-        List<CompletableFuture<Reply>> times = sendAll(asked, key -> expiries.about(key.bytes()));
+        List<ExpiryTimes.Asked> times =
+                sendAll(asked, (key, node) -> node.expiries().ask(node, key.bytes()));
         Map<DatabaseKey, ServerConnection> needGrace = new LinkedHashMap<>();
         List<Long> timesWithGrace = new ArrayList<>();
         int at = 0;
         for (Map.Entry<DatabaseKey, ServerConnection> each : asked.entrySet()) {
-            long time = expiries.of(each.getValue().await(times.get(at++), CommandWords.of(expiries.command())), clock);
+            long time = times.get(at++).await();
             if (addsGrace && time >= 0 && !ExpiryGrace.isGraced(time)) {
                 needGrace.put(each.getKey(), each.getValue());
                 timesWithGrace.add(ExpiryGrace.graced(time));
@@ -144,7 +142,8 @@ final class PossiblyExpiredKeys {
         int[] next = {0};
         List<CompletableFuture<Reply>> set = sendAll(
                 needGrace,
-                key -> CommandWords.of(PEXPIREAT, key.bytes(), ascii(Long.toString(timesWithGrace.get(next[0]++)))));
+                (key, node) -> node.send(
+                        CommandWords.of(PEXPIREAT, key.bytes(), ascii(Long.toString(timesWithGrace.get(next[0]++))))));
         at = 0;
         for (Map.Entry<DatabaseKey, ServerConnection> each : needGrace.entrySet()) {
             noteGrace(each.getKey());
@@ -154,9 +153,9 @@ final class PossiblyExpiredKeys {
         }
     }
 
-    private List<CompletableFuture<Reply>> sendAll(
-            Map<DatabaseKey, ServerConnection> keys, Function<DatabaseKey, CommandWords> question) {
-        List<CompletableFuture<Reply>> replies = new ArrayList<>();
+    private static <T> List<T> sendAll(
+            Map<DatabaseKey, ServerConnection> keys, BiFunction<DatabaseKey, ServerConnection, T> send) {
+        List<T> replies = new ArrayList<>();
         int database = 0;
         ServerConnection last = null;
         for (Map.Entry<DatabaseKey, ServerConnection> each : keys.entrySet()) {
@@ -165,7 +164,7 @@ final class PossiblyExpiredKeys {
                 database = each.getKey().database();
                 last.send(CommandWords.select(database));
             }
-            replies.add(last.send(question.apply(each.getKey())));
+            replies.add(send.apply(each.getKey(), last));
         }
         if (database != 0 && last != null) {
             last.send(CommandWords.select(0)); // only a single node has several databases

@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.ServerVersion;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * How a server is asked when a key expires. Before Redis 7.0 it reports only the time left, so its clock is read too. The result is
@@ -36,9 +37,19 @@ public enum ExpiryTimes {
         return CommandWords.of(command(), key);
     }
 
-    /** The server's clock if {@link #LEFT} needs it, else 0. Call it right before asking for expiry times. */
-    public long clock(ServerConnection node) throws RetryLaterException, InterruptedException {
-        return this == LEFT ? millis(node.ask(TIME)) : 0;
+    /** An expiry time that has been asked for. */
+    @FunctionalInterface
+    public interface Asked {
+        /** Waits for it, and returns it as {@link ExpiryTimes#of(Reply, long)} does. */
+        long await() throws RetryLaterException, InterruptedException;
+    }
+
+    /** Asks when a key expires. The clock is read right after each key, or the time would be wrong by the distance. */
+    public Asked ask(ServerConnection node, byte[] key) {
+        CommandWords question = about(key);
+        CompletableFuture<Reply> time = node.send(question);
+        CompletableFuture<Reply> clock = this == LEFT ? node.send(TIME) : null;
+        return () -> of(node.await(time, question), clock == null ? 0 : millis(node.await(clock, TIME)));
     }
 
     /** The reply to TIME in milliseconds. */

@@ -53,7 +53,7 @@ public final class ServerAccess implements AutoCloseable {
      * @throws dev.lockstep.topology.TopologyException if the deployment cannot be reached
      */
     public static ServerAccess open(Deployment deployment, NetworkThreads threads, String threadName) {
-        TopologyWatcher watcher = TopologyWatcher.open(deployment, threads.resources());
+        TopologyWatcher watcher = TopologyWatcher.open(Distance.allowedFor(deployment), threads.resources());
         return onNewLoop(deployment, watcher, threadName, watcher::close);
     }
 
@@ -159,9 +159,28 @@ public final class ServerAccess implements AutoCloseable {
      */
     public ServerConnection connect(Node node, String name, Duration timeout)
             throws RetryLaterException, InterruptedException {
-        ServerLink link = await(link(node.address(), name, why -> {}), node.address(), timeout);
-        link.useExpiries(ExpiryTimes.of(ServerVersion.parse(node.version())));
-        return new ServerConnection(link, timeout);
+        return connect(List.of(node), name, timeout).get(0);
+    }
+
+    /** Connects to all these nodes at once, or to none. */
+    public List<ServerConnection> connect(List<Node> nodes, String name, Duration timeout)
+            throws RetryLaterException, InterruptedException {
+        List<CompletableFuture<ServerLink>> links = nodes.stream()
+                .map(node -> link(node.address(), name, why -> {}))
+                .toList();
+        List<ServerConnection> connections = new ArrayList<>();
+        try {
+            for (int i = 0; i < nodes.size(); i++) {
+                ServerLink link = await(links.get(i), nodes.get(i).address(), timeout);
+                link.useExpiries(ExpiryTimes.of(ServerVersion.parse(nodes.get(i).version())));
+                connections.add(new ServerConnection(link, timeout));
+            }
+            return connections;
+        } finally {
+            if (connections.size() < nodes.size()) {
+                links.forEach(link -> link.thenAccept(ServerLink::close));
+            }
+        }
     }
 
     /** Begins to connect, for a caller that reads the replies on the event loop. See {@link ServerLinkOpener#open}. */
@@ -190,7 +209,7 @@ public final class ServerAccess implements AutoCloseable {
 
     /** For a caller that runs on the {@link #loop}, and reconnects there by itself. */
     public ServerLinkOpener opener() {
-        return new ServerLinkOpener(deployment);
+        return new ServerLinkOpener(Distance.allowedFor(deployment));
     }
 
     public EventLoop loop() {

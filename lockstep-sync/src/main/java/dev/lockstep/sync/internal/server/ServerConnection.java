@@ -15,6 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.IntFunction;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -29,6 +30,8 @@ public final class ServerConnection implements AutoCloseable {
 
     /** How often within the timeout {@link #awaitAll} checks that bytes move. */
     private static final int CHECKS = 10;
+
+    private static final int PAGE_KEYS = 1_000;
 
     private final ServerLink link;
     private final Duration timeout;
@@ -45,6 +48,10 @@ public final class ServerConnection implements AutoCloseable {
 
     public boolean isLost() {
         return link.isLost();
+    }
+
+    public Distance distance() {
+        return link.distance();
     }
 
     public ExpiryTimes expiries() {
@@ -160,6 +167,26 @@ public final class ServerConnection implements AutoCloseable {
         return awaitAll(sendAll(commands));
     }
 
+    /** Asks several servers the same, in one round trip. It throws each error as {@link #await} does. */
+    public static List<Reply> askEach(List<ServerConnection> servers, CommandWords command)
+            throws RetryLaterException, InterruptedException {
+        return askEach(servers, place -> command);
+    }
+
+    /** @param question gives the command for the server at a place of the list */
+    public static List<Reply> askEach(List<ServerConnection> servers, IntFunction<CommandWords> question)
+            throws RetryLaterException, InterruptedException {
+        List<CompletableFuture<Reply>> sent = new ArrayList<>();
+        for (int i = 0; i < servers.size(); i++) {
+            sent.add(servers.get(i).send(question.apply(i)));
+        }
+        List<Reply> replies = new ArrayList<>();
+        for (int i = 0; i < servers.size(); i++) {
+            replies.add(servers.get(i).await(sent.get(i), question.apply(i)));
+        }
+        return replies;
+    }
+
     /** Runs commands in a database, in one round trip. It throws each error as {@link #await} does, unless that is tolerated. */
     public List<Reply> askIn(int database, List<CommandWords> commands, Predicate<Reply.Failure> tolerated)
             throws RetryLaterException, InterruptedException {
@@ -211,7 +238,16 @@ public final class ServerConnection implements AutoCloseable {
 
     /** About 1,000 keys of a database, from a cursor on. */
     public ScanPage scan(int database, String cursor) throws RetryLaterException, InterruptedException {
-        CommandWords scan = ScanPage.command(cursor, 1_000, null);
+        return scan(database, cursor, PAGE_KEYS);
+    }
+
+    /** As {@link #scan(int, String)}, for a scan of all keys: the farther the server, the more keys a page has. */
+    public ScanPage scanAll(int database, String cursor) throws RetryLaterException, InterruptedException {
+        return scan(database, cursor, distance().batch(PAGE_KEYS));
+    }
+
+    private ScanPage scan(int database, String cursor, int keys) throws RetryLaterException, InterruptedException {
+        CommandWords scan = ScanPage.command(cursor, keys, null);
         return ScanPage.of(askIn(database, List.of(scan), error -> false).get(0), node());
     }
 

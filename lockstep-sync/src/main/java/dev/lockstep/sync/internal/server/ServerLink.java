@@ -55,6 +55,7 @@ public final class ServerLink {
     private volatile ExpiryTimes expiries = ExpiryTimes.ABSOLUTE;
     private final Listener listener;
     private final EventLoop loop;
+    private final RoundTrips roundTrips;
 
     // Confined to the event loop.
     private final ReplyDecoder decoder = new ReplyDecoder(MAX_BULK);
@@ -86,7 +87,8 @@ public final class ServerLink {
         }
     }
 
-    ServerLink(Channel channel, NodeAddress node, Listener listener) {
+    ServerLink(Channel channel, NodeAddress node, Listener listener, RoundTrips roundTrips) {
+        this.roundTrips = roundTrips;
         this.channel = channel;
         this.node = node;
         this.listener = listener;
@@ -95,6 +97,10 @@ public final class ServerLink {
 
     public NodeAddress node() {
         return node;
+    }
+
+    public Distance distance() {
+        return roundTrips.distance();
     }
 
     /** How the server reports expiry times; as Redis 7.0 does unless {@link #useExpiries} was called. */
@@ -116,7 +122,7 @@ public final class ServerLink {
     }
 
     /** Whether bytes have arrived, or a piece of a long write has left, since the last call. */
-    boolean hasMoved() {
+    public boolean hasMoved() {
         return bytesMoved.getAndSet(false);
     }
 
@@ -235,6 +241,9 @@ public final class ServerLink {
         wasUsed = true;
         endsWithinRequest = replies == null;
         if (replies != null) {
+            if (expected.isEmpty()) {
+                roundTrips.sent();
+            }
             expected.add(replies);
         }
         while (requests.readableBytes() > PIECE) {
@@ -286,6 +295,7 @@ public final class ServerLink {
             broken("it sent a reply without a request");
             return false;
         }
+        roundTrips.answered();
         if (--first.missing == 0) {
             expected.remove();
         }

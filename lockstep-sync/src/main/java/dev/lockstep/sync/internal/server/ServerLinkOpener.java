@@ -102,7 +102,7 @@ public final class ServerLinkOpener {
                             handler.setHandshakeTimeoutMillis(millis);
                             channel.pipeline().addLast(handler);
                         }
-                        ServerLink link = new ServerLink(channel, node, attempt);
+                        ServerLink link = new ServerLink(channel, node, attempt, new RoundTrips(System::nanoTime));
                         channel.pipeline().addLast(link.handler());
                         channel.eventLoop()
                                 .schedule(() -> attempt.timeOut(link, millis), millis, TimeUnit.MILLISECONDS);

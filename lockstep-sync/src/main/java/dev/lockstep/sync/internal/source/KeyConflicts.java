@@ -58,7 +58,7 @@ public final class KeyConflicts {
             throws RetryLaterException, InterruptedException {
         String cursor = ScanPage.START;
         do {
-            ScanPage page = node.scan(database, cursor);
+            ScanPage page = node.scanAll(database, cursor);
             cursor = page.cursor();
             List<byte[]> keys = page.keys().stream()
                     .filter(key -> selection.takesAtSource(DatabaseKey.of(database, key)))

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.source;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
@@ -19,6 +20,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 
 /** Sends questions to the primaries of a source. Connects on first use, even after {@link #close}. Confined to one thread. */
 public final class SourceNodes implements AutoCloseable {
@@ -105,12 +107,24 @@ public final class SourceNodes implements AutoCloseable {
 
     /** The connection to a node. It replaces one that is lost. */
     public ServerConnection of(Node node) throws RetryLaterException, InterruptedException {
-        ServerConnection connection = connected.get(node.address());
-        if (connection == null || connection.isLost()) {
-            connection = source.connect(node, connectionName, timeout);
-            connected.put(node.address(), connection);
-        }
-        return connection;
+        return of(List.of(node)).get(0);
+    }
+
+    /** As {@link #of(Node)}, for several nodes at once. */
+    public List<ServerConnection> of(List<Node> nodes) throws RetryLaterException, InterruptedException {
+        connected.values().removeIf(ServerConnection::isLost);
+        List<Node> missing = nodes.stream()
+                .filter(node -> !connected.containsKey(node.address()))
+                .toList();
+        source.connect(missing, connectionName, timeout).forEach(made -> connected.put(made.node(), made));
+        return nodes.stream()
+                .map(node -> Objects.requireNonNull(connected.get(node.address())))
+                .toList();
+    }
+
+    /** Of the farthest node that is connected. */
+    public Distance distance() {
+        return connected.values().stream().map(ServerConnection::distance).reduce(Distance.NONE, Distance::max);
     }
 
     public Deployment deployment() {
