@@ -29,6 +29,8 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /** Decides how units are applied to one target. Confined to one thread. */
 public final class Planner {
@@ -48,6 +50,7 @@ public final class Planner {
     private ArrivalTimes.Part arrived = new ArrivalTimes.Part(0, OptionalLong.empty());
 
     private boolean delaysExpiry;
+    private Supplier<List<String>> fenceKeys = List::of;
 
     /**
      * @param wallClock milliseconds since 1970
@@ -64,6 +67,11 @@ public final class Planner {
     /** Whether expiry times are written with {@link ExpiryGrace#GRACE grace} from now on. */
     public void delayExpiry(boolean on) {
         delaysExpiry = on;
+    }
+
+    /** Names further own keys that a swap of databases must leave in database 0. */
+    public void keepInPlace(Supplier<List<String>> keys) {
+        fenceKeys = keys;
     }
 
     public boolean delaysExpiry() {
@@ -287,9 +295,7 @@ public final class Planner {
         into.add(new TargetCommand(0, swap.words(), ExpectedReply.ANY));
         if (swap.one() != swap.other() && (swap.one() == 0 || swap.other() == 0)) {
             int away = Math.max(swap.one(), swap.other());
-            selection
-                    .own()
-                    .unsharded()
+            Stream.concat(selection.own().unsharded().stream(), fenceKeys.get().stream())
                     .forEach(key ->
                             into.add(new TargetCommand(away, CommandWords.of("MOVE", key, "0"), ExpectedReply.ANY)));
         }

@@ -84,6 +84,7 @@ final class HandOver implements AutoCloseable {
     void removeRecords(List<Integer> shardNumbers, Proof proof, Runnable checkPause) throws InterruptedException {
         try {
             withRetries(ATTEMPTS, primaries -> {
+                context.fence().shutOutClosedWriters(primaries); // a late write would overwrite the application's
                 checkPause.run();
                 ReplicaWait replicated = ReplicaWait.by(primaries, context);
                 if (!recordsMayBeGone) {
@@ -147,6 +148,7 @@ final class HandOver implements AutoCloseable {
             for (CompletableFuture<Reply> each : replies) {
                 records.await(each, CommandWords.of("UNLINK"));
             }
+            context.fence().remove(primaries);
             keeper.stopRenewing(); // or it would take the missing lease for a loss
             context.ownership().register().leave(records);
             records.ask("DEL", context.own().owner(), context.own().epoch());

@@ -21,6 +21,8 @@ import java.util.List;
  * {TAG of 0}:load    a load has not finished           UnfinishedLoad
  * {TAG of 0}:doubts  keys to be copied again           DoubtStore
  * {TAG of 0}:owner   whose target it is, and :epoch    Ownership
+ * {TAG}:permit:ID    lets a connection write           Permits, on a node that refuses CLIENT KILL
+ * {TAG of 0}:permits which of these there are          Permits
  * </pre>
  *
  * <p>docs/sync.md explains them to operators.
@@ -72,6 +74,15 @@ public record OwnKeys(String name) {
 
     public String parts() {
         return checkpoints(0) + ":parts";
+    }
+
+    public String permits() {
+        return checkpoints(0) + ":permits";
+    }
+
+    /** @param writer the name of its connections, whose part after the last hyphen is unique */
+    public String permit(int slot, String writer) {
+        return checkpoints(slot) + ":permit:" + writer.substring(writer.lastIndexOf('-') + 1);
     }
 
     public String unfinishedLoad() {

@@ -4,6 +4,7 @@ import dev.lockstep.sync.internal.apply.ValueWriter;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.keywise.ValueReader.Value;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.StuckKeys;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.ArrayList;
@@ -44,8 +45,7 @@ final class KeyCopier {
             KeywiseCopier.Setup setup,
             Marks marks,
             SilentlyChangingKeys silentKeys,
-            ReadPace pace,
-            StuckKeys stuck) {
+            ReadPace pace) {
         this.reader = reader;
         this.writer = writer;
         this.context = setup.context();
@@ -54,7 +54,7 @@ final class KeyCopier {
         this.digests = new Digests(setup.heapBytes() / 8, context.newHash());
         this.silentKeys = silentKeys;
         this.pace = pace;
-        this.stuck = stuck;
+        this.stuck = context.stuckKeys();
     }
 
     /**

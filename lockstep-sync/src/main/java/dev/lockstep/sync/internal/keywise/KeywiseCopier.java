@@ -55,8 +55,6 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     private final Setup setup;
     private final Consumer<ChangeDetection> announce;
     private final Marks marks;
-    private final StuckKeys stuck = new StuckKeys();
-    private final FormerWriters formerWriters = new FormerWriters();
     private final Set<CompletableFuture<Void>> requests = ConcurrentHashMap.newKeySet();
     private volatile @Nullable RuntimeException endedWith;
     private boolean feedsMissedChange;
@@ -139,7 +137,6 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     private void connectAndCopy() throws RetryLaterException, InterruptedException {
         try (SourcePrimaries source = new SourcePrimaries(setup.source());
                 TargetNodes target = setup.context().connect()) {
-            formerWriters.replaceBy(target);
             source.connect();
             ChangeDetection detection = ChangeDetection.offeredBy(setup.source(), source.addresses());
             if (detection.kind() != announced) {
@@ -147,7 +144,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
                 announce.accept(detection);
             }
             marks.dropAll();
-            KeywiseSession session = new KeywiseSession(setup, source, target, detection, marks, stuck, requests);
+            KeywiseSession session = new KeywiseSession(setup, source, target, detection, marks, requests);
             try (session) {
                 if (feedsMissedChange) {
                     session.distrustFeeds();

@@ -77,7 +77,6 @@ final class KeywiseSession implements AutoCloseable {
             TargetNodes target,
             ChangeDetection detection,
             Marks marks,
-            StuckKeys stuck,
             Set<CompletableFuture<Void>> requests) {
         this.setup = setup;
         this.context = setup.context();
@@ -90,7 +89,7 @@ final class KeywiseSession implements AutoCloseable {
         this.reader = new ValueReader(source);
         SilentlyChangingKeys silentKeys = new SilentlyChangingKeys(setup.heapBytes() / 32);
         this.writer = new ValueWriter(target, context);
-        this.copier = new KeyCopier(reader, writer, setup, marks, silentKeys, pace, stuck);
+        this.copier = new KeyCopier(reader, writer, setup, marks, silentKeys, pace);
         this.keyChecks = new SourceKeyChecks(source, reader, target, store, setup);
         this.records = new KeywiseRecords(target, store, context);
         this.coverage = new Coverage(source, detection, setup, marks, silentKeys, plan, databases);

@@ -71,6 +71,7 @@ public final class LoadRun {
     private LoadResult checkAndLoad(LoadFiles files, ServerAccess target, boolean loads) throws InterruptedException {
         CopyContext context =
                 new CopyContext(target, "files", options, report::warn, System::nanoTime, System::currentTimeMillis);
+        context.fence().useNoPermits();
         try (LeaseKeeper keeper = LeaseKeeper.start(context)) {
             TargetLoad load = new TargetLoad(context, files, loadOptions);
             UnfinishedLoad unfinished;

@@ -28,11 +28,13 @@ public final class CopyContext {
 
     private final ServerAccess target;
     private final Ownership ownership;
+    private final Fence fence;
     private final Duration timeout;
     private final LongSupplier clock;
     private final LongSupplier wallClock;
     private final Libraries libraries = new Libraries();
     private final TouchedKeys touched = new TouchedKeys();
+    private final StuckKeys stuckKeys = new StuckKeys();
     private final CopyOptions options;
     private final Throttle throttle;
     private final Consumer<String> leftOut;
@@ -61,6 +63,7 @@ public final class CopyContext {
         this.target = target;
         this.timeout = target.deployment().timeout();
         this.ownership = new Ownership(new CopyRegister(options.selection, source));
+        this.fence = new Fence(ownership, leftOut);
         this.options = options;
         this.throttle = options.newThrottle(clock);
         this.leftOut = leftOut;
@@ -171,6 +174,14 @@ public final class CopyContext {
 
     public Ownership ownership() {
         return ownership;
+    }
+
+    public Fence fence() {
+        return fence;
+    }
+
+    public StuckKeys stuckKeys() {
+        return stuckKeys;
     }
 
     public Duration timeout() {

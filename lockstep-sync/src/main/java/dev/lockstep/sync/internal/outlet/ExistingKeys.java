@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
@@ -133,14 +134,14 @@ public final class ExistingKeys {
     private void flush() throws RetryLaterException, InterruptedException {
         for (TargetNode primary : primaries.all()) {
             ServerConnection node = primary.connection();
-            boolean keepsOwner = primary == primaries.of(0);
+            List<CommandWords> surviving = new ArrayList<>(context.fence().restoring(primaries, primary));
+            if (primaries.owns(primary, 0)) {
+                surviving.addAll(context.ownership().claim()); // or another process could take the target now
+            }
             CompletableFuture<Reply> begun = node.send(CommandWords.of("MULTI"));
             CompletableFuture<Reply> queued = node.send(CommandWords.of("FLUSHALL", "ASYNC"));
-            // The lease must survive the flush, or another process could take the target now.
-            List<CompletableFuture<Reply>> claim = (keepsOwner
-                            ? context.ownership().claim()
-                            : List.<CommandWords>of())
-                    .stream().map(node::send).toList();
+            List<CompletableFuture<Reply>> claim =
+                    surviving.stream().map(node::send).toList();
             CompletableFuture<Reply> done = node.send(CommandWords.of("EXEC"));
             node.await(begun, CommandWords.of("MULTI"));
             if (node.awaitOrError(queued, CommandWords.of("FLUSHALL")) instanceof Reply.Failure failure

@@ -112,6 +112,7 @@ public final class LeaseKeeper implements AutoCloseable {
             thread.join(context.timeout().toMillis());
             if (primary != null) {
                 context.ownership().release(node());
+                context.fence().leave(context);
             }
         } catch (RetryLaterException | RuntimeException e) {
             LOG.info("The lease of the target ends by itself: {}", e.getMessage());

@@ -23,9 +23,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Ownership {
     /* A lease alone is not enough: a paused process does not know that its lease has ended, and its requests may still be in
-     * transit. So a new owner kills its predecessors' connections on each node before it writes there; it recognises them by their
-     * names. And a process names each new connection first, and then checks that it is still the owner. So either the new owner
-     * finds that name, or the old owner's check comes after the takeover and fails.
+     * transit. The Fence keeps the target from executing them.
      *
      * The owner renews the lease while it runs. The lease is in slot 0 of the target, where a failover may lose the latest renewal
      * or the latest owner. An owner whose lease was lost finds another name there, or a later epoch, and stops.
@@ -67,12 +65,12 @@ public final class Ownership {
         return register;
     }
 
-    /** The name of the connections that write. */
+    /** How the names of the connections that write begin. */
     String connectionName() {
         return NAME + (own.isNamed() ? own.name() + ":" : "") + epoch + "-" + run;
     }
 
-    private boolean isOfThisCopy(String connection) {
+    boolean isOfThisCopy(String connection) {
         return own.isNamed()
                 ? connection.startsWith(NAME + own.name() + ":")
                 : connection.startsWith(NAME) && !connection.contains(":");
@@ -148,29 +146,6 @@ public final class Ownership {
     private static String runId(ServerConnection node) throws RetryLaterException, InterruptedException {
         InfoText info = node.ask("INFO", "server").info();
         return Objects.requireNonNullElse(info.field("run_id"), "unknown");
-    }
-
-    /** Kills the connections of former owners at a node. */
-    void killFormerOwners(ServerConnection node) throws RetryLaterException, InterruptedException {
-        String list = node.ask("CLIENT", "LIST", "TYPE", "NORMAL").string();
-        for (String line : String.valueOf(list).split("\n", -1)) {
-            String name = field(line, "name=");
-            String id = field(line, "id=");
-            if (name != null && id != null && isOfThisCopy(name) && !name.equals(connectionName())) {
-                node.send(CommandWords.of("CLIENT", "KILL", "ID", id)); // it may be gone already
-            }
-        }
-        node.ask("PING");
-    }
-
-    /** The value after {@code name}, such as {@code id=}, in a line of CLIENT LIST. */
-    public static @Nullable String field(String line, String name) {
-        for (String word : line.split(" ", -1)) {
-            if (word.startsWith(name)) {
-                return word.substring(name.length());
-            }
-        }
-        return null;
     }
 
     /** @throws OperatorNeededException if another process is the owner, or the target is another server now */

@@ -27,6 +27,8 @@ import java.util.concurrent.CompletableFuture;
  */
 public final class TargetNodes implements SlotRouting, AutoCloseable {
 
+    private static final String KEEPER = "lockstep-keeper";
+
     private final ServerAccess target;
     private final boolean sharded;
     private final List<NodeAddress> owners;
@@ -34,6 +36,9 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     private final TargetNode[] bySlot;
     private final TargetNode records;
     private final Selection selection;
+    private final Fence fence;
+    private final String name;
+    private boolean isAdmitted;
 
     private TargetNodes(CopyContext context) throws RetryLaterException {
         this.target = context.target();
@@ -45,6 +50,8 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
             byNode.computeIfAbsent(owner, context::unconnected);
         }
         this.bySlot = owners.stream().map(byNode::get).toArray(TargetNode[]::new);
+        this.fence = context.fence();
+        this.name = fence.newWriter();
     }
 
     /** For each slot the primary that owns it; one for a target that is not sharded. */
@@ -67,34 +74,38 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         return owners;
     }
 
-    /** Connects to all primaries as the target's owner, and kills the connections of former owners. */
+    /** Connects to all primaries as the target's owner, and shuts out the former writers. */
     static TargetNodes open(CopyContext context) throws RetryLaterException, InterruptedException {
         TargetNodes primaries = new TargetNodes(context);
         List<TargetNode> every = primaries.withRecords();
-        boolean made = false;
         try {
-            connect(every, context, context.ownership().connectionName());
+            connect(every, context, primaries.name);
             // A Valkey in import mode expires no keys for a client that sends this. Other servers refuse it.
             every.forEach(primary -> primary.link().call(CommandWords.of("CLIENT", "IMPORT-SOURCE", "ON")));
             ServerConnection records = primaries.records();
-            context.ownership().renew(records); // only the owner may kill connections
-            for (TargetNode primary : primaries.all()) {
-                context.ownership().killFormerOwners(primary.connection());
-            }
-            context.ownership().renew(records); // after all connections have their names
-            made = true;
+            context.ownership().renew(records); // only the owner may shut out others
+            context.fence().admit(primaries);
+            context.ownership().renew(records); // after all connections have their names and permits
+            primaries.isAdmitted = true;
             return primaries;
         } finally {
-            if (!made) {
+            if (!primaries.isAdmitted) {
                 primaries.close();
             }
         }
     }
 
+    /** Connections to all primaries that carry no copied data. */
+    static TargetNodes openWithoutLease(CopyContext context) throws RetryLaterException, InterruptedException {
+        TargetNodes primaries = new TargetNodes(context);
+        connect(primaries.withRecords(), context, KEEPER);
+        return primaries;
+    }
+
     /** A single connection that carries no copied data. */
     static TargetNode open(NodeAddress node, CopyContext context) throws RetryLaterException, InterruptedException {
         TargetNode primary = context.unconnected(node);
-        connect(List.of(primary), context, "lockstep-keeper");
+        connect(List.of(primary), context, KEEPER);
         return primary;
     }
 
@@ -197,6 +208,19 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         return sharded ? owners.indexOf(primary.node()) : 0;
     }
 
+    int lastSlotOf(TargetNode primary) {
+        return sharded ? owners.lastIndexOf(primary.node()) : 0;
+    }
+
+    /** The name of the connections. */
+    String name() {
+        return name;
+    }
+
+    boolean mayHaveRequestsInTransit() {
+        return !withRecords().stream().allMatch(primary -> primary.link().hasEndedAnswered());
+    }
+
     /** @throws RetryLaterException if a connection has failed, or a shard has another primary now */
     public void check() throws RetryLaterException {
         records.check();
@@ -212,5 +236,6 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     public void close() {
         records.close();
         byNode.values().forEach(TargetNode::close);
+        fence.closed(this, isAdmitted);
     }
 }

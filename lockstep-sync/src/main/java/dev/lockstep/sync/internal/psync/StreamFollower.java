@@ -70,6 +70,7 @@ final class StreamFollower {
                 context.selection(),
                 context.wallClock(),
                 generation.arrivals());
+        planner.keepInPlace(context.fence()::keys);
         CatchUp catchUp = new CatchUp(recordWriter, planner, doubts, session, generation);
         StreamCopy copy = new StreamCopy(
                 session,

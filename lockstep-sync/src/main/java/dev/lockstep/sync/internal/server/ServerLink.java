@@ -50,6 +50,16 @@ public final class ServerLink {
         void lost(String why);
     }
 
+    /** Adds requests of its own to those that are sent, and takes their replies. Called on the event loop. */
+    public interface Envelope {
+
+        /** What to send instead, how many replies it has, and their receiver. */
+        record Wrapped(ByteBuf requests, int replies, Consumer<Reply> receiver) {}
+
+        /** Takes over the buffer. */
+        Wrapped wrap(ByteBuf requests, Consumer<Reply> receiver);
+    }
+
     private final Channel channel;
     private final NodeAddress node;
     private volatile ExpiryTimes expiries = ExpiryTimes.ABSOLUTE;
@@ -66,11 +76,13 @@ public final class ServerLink {
     private @Nullable Runnable onReady;
     private @Nullable Consumer<ByteBuf> raw;
     private @Nullable String closeReason;
+    private @Nullable Envelope envelope;
     private boolean wasUsed;
     private boolean endsWithinRequest;
     private boolean isInTransaction;
 
     private volatile boolean lost;
+    private volatile boolean endedAnswered;
     private final AtomicBoolean bytesMoved = new AtomicBoolean();
 
     /** Outstanding replies, and their receiver. */
@@ -119,6 +131,16 @@ public final class ServerLink {
 
     public boolean isLost() {
         return lost;
+    }
+
+    /** Whether the connection is closed, and the server had answered all requests. */
+    public boolean hasEndedAnswered() {
+        return endedAnswered;
+    }
+
+    /** @param next for the requests that are sent from now on, none of which may be {@link #stream}; null for none */
+    public void useEnvelope(@Nullable Envelope next) {
+        run(() -> envelope = next);
     }
 
     /** Whether bytes have arrived, or a piece of a long write has left, since the last call. */
@@ -240,6 +262,17 @@ public final class ServerLink {
         }
         wasUsed = true;
         endsWithinRequest = replies == null;
+        if (envelope != null) {
+            Envelope.Wrapped wrapped = envelope.wrap(requests, replies == null ? reply -> {} : replies.receiver);
+            flush(
+                    wrapped.requests(),
+                    wrapped.replies() == 0 ? null : new Expected(wrapped.receiver(), wrapped.replies(), null));
+        } else {
+            flush(requests, replies);
+        }
+    }
+
+    private void flush(ByteBuf requests, @Nullable Expected replies) {
         if (replies != null) {
             if (expected.isEmpty()) {
                 roundTrips.sent();
@@ -305,7 +338,7 @@ public final class ServerLink {
     }
 
     /** Closes the connection, and keeps the reason for the listener. */
-    void broken(String why) {
+    public void broken(String why) {
         if (closeReason == null) {
             closeReason = why;
         }
@@ -317,6 +350,7 @@ public final class ServerLink {
             return;
         }
         lost = true;
+        endedAnswered = expected.isEmpty();
         expected.clear();
         CompletableFuture<Reply> call;
         while ((call = pending.poll()) != null) {

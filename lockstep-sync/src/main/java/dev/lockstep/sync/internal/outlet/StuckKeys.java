@@ -1,4 +1,4 @@
-package dev.lockstep.sync.internal.keywise;
+package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
@@ -11,7 +11,7 @@ import java.util.Map;
  * Counts how often a server gave no answer while a large key was copied. Each new attempt blocks the source for a DUMP, so the copy gives
  * up after a few. Confined to one thread.
  */
-final class StuckKeys {
+public final class StuckKeys {
 
     private static final long LARGE_BYTES = 1 << 20;
     private static final int ATTEMPTS = 3;
@@ -24,7 +24,7 @@ final class StuckKeys {
      * @param key the largest key of the batch
      * @throws OperatorNeededException if the key has failed too often, which ends the copy
      */
-    RetryLaterException failed(DatabaseKey key, long bytes, RetryLaterException why) {
+    public RetryLaterException failed(DatabaseKey key, long bytes, RetryLaterException why) {
         if (bytes < LARGE_BYTES || !why.isUnanswered()) {
             return why;
         }
@@ -39,7 +39,7 @@ final class StuckKeys {
                 + " --exclude");
     }
 
-    void arrived(DatabaseKey key) {
+    public void arrived(DatabaseKey key) {
         if (!failures.isEmpty()) { // saves hashing the name of each key
             failures.remove(key);
         }
