@@ -55,14 +55,14 @@ class ArchitectureTest {
             "watch",
             "Watch Http",
             "topology nearcache sync drill doctor cli local",
-            "TopologyWatcher ClientExecution CopyExecution DatabaseExecution CacheProgram Sync VerifyRun Observation Asker Deadline Flow NodeProxy"
+            "TopologyWatcher ClientExecution CopyExecution DatabaseExecution CacheProgram Sync CutOverOrder VerifyRun Observation Asker Deadline Flow NodeProxy"
                     + " ClientProgram Certificates RepeatedComparison WatcherLoop TopologyMonitor LoadReport LoadRun ServerLinkOpener LoadProgress Backup BackupAge VerifyCommand Until AcceptOption");
 
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
     private static final Map<String, String> RANDOM = Map.of(
             "topology client nearcache", "",
             "drill", "CopyPlan CopyWorkload Crew DatabaseWorkload Schedule Workload",
-            "sync", "CopyContext Serial SpoolRecord Ownership VerifyRun",
+            "sync", "CopyContext Serial SpoolRecord Ownership VerifyRun CutOverOrder",
             "readthrough", "CachedDatabase");
 
     private static final String CLIENT_ROOMS =
@@ -85,7 +85,7 @@ class ArchitectureTest {
     private static final String DRILLS = "The drills do not name each other: `client`, `copy`, `database`.";
     private static final DescribedPredicate<JavaClass> DRILL_WORDS = wordsOf("dev.lockstep.drill");
     private static final String SYNC_API = "Sync SyncSettings SyncListener SyncProgress SyncException SyncMeters"
-            + " Preflight Proof CutOver Existing Verify VerifyListener VerifyProgress VerifyResult Difference Part"
+            + " Preflight Proof CutOver CutOverOrder CutOverListener OrderedCutOver Way Existing Verify VerifyListener VerifyProgress VerifyResult Difference Part"
             + " Load LoadListener LoadResult Backup BackupListener BackupListing BackupState Restore FileCheck FolderCheck";
 
     private static final Map<String, Runnable> RULES = rules();
@@ -181,7 +181,8 @@ class ArchitectureTest {
                 CLIENT_ROOMS,
                 () -> roomsKeepTheirOrder(
                         CLIENT_ROOMS, CLIENT_WORDS.or(resideInAPackage("dev.lockstep.client.lettuce"))));
-        rules.put(SYNC_ROOMS, () -> roomsKeepTheirOrder(SYNC_ROOMS, SYNC_WORDS));
+        rules.put(
+                SYNC_ROOMS, () -> roomsKeepTheirOrder(SYNC_ROOMS, SYNC_WORDS.or(wordsOf("dev.lockstep.sync.verify"))));
         rules.put(SYNC_JOBS, holds(apart("dev.lockstep.sync.internal", SYNC_JOBS)));
         rules.put(DRILL_ROOMS, () -> roomsKeepTheirOrder(DRILL_ROOMS, DRILL_WORDS));
         rules.put(DRILLS, holds(apart("dev.lockstep.drill.internal", DRILLS)));
@@ -198,12 +199,12 @@ class ArchitectureTest {
                                 .map(JavaClass::getSimpleName))
                         .containsExactlyInAnyOrderElementsOf(words(SYNC_API)));
         rules.put(
-                "No package cycles, except that internal packages may name the exceptions, enums and records of their API; in `sync` and `drill` also its interfaces.",
+                "No package cycles, except that internal packages, and `verify`, may name the exceptions, enums and records of their API; in `sync` and `drill` also its interfaces.",
                 holds(slices().matching("dev.lockstep.(**)")
                         .should()
                         .beFreeOfCycles()
                         .ignoreDependency(resideInAPackage("dev.lockstep.client.internal.."), CLIENT_WORDS)
-                        .ignoreDependency(resideInAPackage("dev.lockstep.sync.internal.."), SYNC_WORDS)
+                        .ignoreDependency(resideInAPackage("dev.lockstep.sync.*.."), SYNC_WORDS)
                         .ignoreDependency(resideInAPackage("dev.lockstep.drill.internal.."), DRILL_WORDS)));
         rules.put(
                 "No more than 10 files of a module name each other in a circle.",

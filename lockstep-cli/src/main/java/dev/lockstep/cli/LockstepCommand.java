@@ -1,6 +1,7 @@
 package dev.lockstep.cli;
 
 import dev.lockstep.cli.data.BackupCommand;
+import dev.lockstep.cli.data.CutOverCommand;
 import dev.lockstep.cli.data.RestoreCommand;
 import dev.lockstep.cli.data.SyncCommand;
 import dev.lockstep.cli.data.VerifyCommand;
@@ -28,6 +29,7 @@ import picocli.CommandLine.Mixin;
             SwitchoverCommand.class,
             SyncCommand.class,
             VerifyCommand.class,
+            CutOverCommand.class,
             BackupCommand.class,
             RestoreCommand.class,
             DrillCommand.class,
@@ -69,6 +71,8 @@ final class LockstepCommand implements Callable<Integer> {
                       copies a deployment, and then every change, until Ctrl-C
                   %1$s verify --from redis://old:6379 --to redis-cluster://new:7000
                       compares two deployments, and names every key that differs
+                  %1$s cut-over --to redis-cluster://new:7000
+                      ends a running copy, so that the application can switch
                   %1$s backup --from redis://old:6379 --dir backup
                       keeps a snapshot and every later write, until Ctrl-C
                   %1$s drill

@@ -4,9 +4,11 @@ import dev.lockstep.sync.internal.copy.RunningCopy;
 import dev.lockstep.sync.internal.preflight.PreflightRun;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
@@ -111,11 +113,11 @@ public final class Sync implements AutoCloseable {
      * of the source, and applies the rest. Then {@code proof} checks that both sides are equal, and the copy's own keys are removed
      * from the target. The source's writes stay paused for a while, in which the application must be pointed to the target.
      *
-     * <p>With {@link dev.lockstep.sync.verify.Verify#liveProof} the pause is short, however many keys there are: nearly all are compared
+     * <p>With {@link Verify#liveProof} the pause is short, however many keys there are: nearly all are compared
      * before it, and {@link #close} removes those own keys that do not disturb the application.
      *
      * <p>If a step fails, or this thread is interrupted, the source accepts writes again: at once, or within 10 s at a primary that
-     * cannot be reached. The copy continues unless it has ended. If this process dies meanwhile, the source accepts writes again
+     * cannot be reached, or whose pause another client may share. The copy continues unless it has ended. If this process dies meanwhile, the source accepts writes again
      * within 10 s, or after {@code hold} if that had begun. After a success only {@link #close} is left to do.
      *
      * @param hold how long the source's writes stay paused afterwards; at least 10 s
@@ -124,6 +126,30 @@ public final class Sync implements AutoCloseable {
      */
     public CutOver cutOver(Duration hold, Proof proof, Consumer<String> steps) throws InterruptedException {
         return copy.cutOver(hold, proof, steps);
+    }
+
+    /**
+     * Lets a {@link CutOverOrder} end this copy, such as that of {@code lockstep cut-over}. The copy then asks the target once a second,
+     * and cuts over on a thread of its own. If a cut-over fails, the copy goes on, and takes the next order. Call {@link
+     * #awaitOrderedCutOver} to learn of the end.
+     *
+     * @param verify compares the copy's source and target, with the copy's filters and mappings
+     * @param listener receives what the order's sender receives, and why a cut-over has failed
+     * @throws IllegalStateException if the copy accepts orders already
+     */
+    public void acceptOrders(Verify verify, CutOverListener listener) {
+        copy.acceptOrders(verify::liveProof, listener);
+    }
+
+    /**
+     * Waits until an order has ended the copy by a successful cut-over. Then only {@link #close} is left to do.
+     *
+     * @return empty if the bound passed first
+     * @throws SyncException if the copy has ended in another way
+     * @throws IllegalStateException unless the copy {@link #acceptOrders accepts orders}
+     */
+    public Optional<OrderedCutOver> awaitOrderedCutOver(Duration bound) throws InterruptedException {
+        return copy.awaitOrderedCutOver(bound);
     }
 
     /** Stops the copy after the transactions in flight are committed. It can be started again from there. */

@@ -10,6 +10,7 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.Objects;
 import java.util.Set;
@@ -81,6 +82,15 @@ public final class SyncSettings {
      */
     public SyncSettings acceptLoss(boolean accept) {
         return with(next -> next.acceptsLoss = accept);
+    }
+
+    /**
+     * Lets the copy overwrite a target that a {@link CutOverOrder} has handed to the application, at this time or earlier. If not set,
+     * such a copy refuses to start, and names the time. A later cut-over is protected again.
+     */
+    public SyncSettings overwriteCutOver(Instant time) {
+        Objects.requireNonNull(time);
+        return with(next -> next.overwritesCutOver = time);
     }
 
     /**

@@ -1,8 +1,10 @@
 package dev.lockstep.cli.data;
 
+import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.sync.CutOver;
-import dev.lockstep.sync.verify.VerifyResult;
+import dev.lockstep.sync.OrderedCutOver;
+import dev.lockstep.topology.Deployment;
 import java.time.Duration;
 import java.util.Locale;
 
@@ -23,18 +25,27 @@ record CutOverFacts(
         long heldMillis,
         VerifyFacts verification) {
 
-    static CutOverFacts of(DeploymentPair pair, KeyChoice keys, CutOver outcome, VerifyResult result) {
+    /** @param byPattern whether patterns chose the keys */
+    static CutOverFacts of(Deployment to, boolean byPattern, OrderedCutOver result) {
+        CutOver outcome = result.cutOver();
         return new CutOverFacts(
                 1,
-                pair.from().toString(),
-                pair.to().toString(),
+                result.source(),
+                to.toString(),
                 outcome.done(),
                 outcome.paused().toMillis(),
                 outcome.held().toMillis(),
-                VerifyFacts.of(pair, keys, result));
+                VerifyFacts.of(result.source(), to.toString(), byPattern, result.verification()));
     }
 
-    void print(Output output) {
+    ExitCode exitCode() {
+        return cutOver
+                ? ExitCode.OK
+                : verification.verdict().equals("DIFFERENT") ? ExitCode.FINDINGS : ExitCode.FAILURE;
+    }
+
+    /** @param howItGoesOn says how the copy goes on if there is no cut-over */
+    void print(Output output, String howItGoesOn) {
         verification.print(output);
         output.line("");
         if (cutOver) {
@@ -47,7 +58,7 @@ record CutOverFacts(
                                     + ". After that it accepts writes again.");
         } else {
             output.line("No cut-over: the source takes writes again (it took none for " + time(pausedMillis)
-                    + "). The copy is unchanged, and the same command continues it.");
+                    + "). The copy is unchanged, and " + howItGoesOn + ".");
         }
     }
 

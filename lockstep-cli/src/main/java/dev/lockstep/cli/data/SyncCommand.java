@@ -10,6 +10,7 @@ import dev.lockstep.cli.shared.TypedSize;
 import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Load;
+import dev.lockstep.sync.OrderedCutOver;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncException;
@@ -22,6 +23,7 @@ import dev.lockstep.topology.TopologyException;
 import dev.lockstep.watch.Access;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
@@ -42,6 +44,7 @@ import picocli.CommandLine.Option;
             "The two may be of different kinds, such as a single server and a Redis Cluster. Keys that only the target"
                     + " has are removed. Nothing else may write to the target, except for other copies with --copy-name.",
             "If the command is stopped or killed, start it again: it continues where it was, and applies nothing twice.",
+            "To end a migration, leave it running, and use the command cut-over.",
             "With --from file:PATH it loads files once, and ends: a dump.rdb, an appendonlydir, an appendonly.aof, or a"
                     + " folder that has some. Commas separate several paths."
         },
@@ -54,7 +57,7 @@ import picocli.CommandLine.Option;
             "For the forms of a URI see: ${ROOT-COMMAND-NAME} status --help",
             "",
             "Exit codes:",
-            "  0    stopped by Ctrl-C, or --until-caught-up, --cut-over or a load is done",
+            "  0    stopped by Ctrl-C, or --until-caught-up, a cut-over or a load is done",
             "  3    the two differ at the cut-over, or --salvage has left something out",
             "  130  --until-caught-up, --cut-over or a load was stopped before it was done",
             "",
@@ -76,6 +79,7 @@ public final class SyncCommand implements Callable<Integer> {
             "--compare-paused",
             "--writes-stopped",
             "--hold",
+            "--overwrite-cut-over",
             "--listen",
             "--verify-every",
             "--verify-rate");
@@ -236,6 +240,16 @@ public final class SyncCommand implements Callable<Integer> {
             order = 24)
     private Duration hold = Duration.ofMinutes(1);
 
+    @Option(
+            names = "--overwrite-cut-over",
+            paramLabel = "TIME",
+            description =
+                    "Overwrite a target that the command cut-over has handed to the application. Without it, sync refuses,"
+                            + " and names the TIME.",
+            converter = CutOverTime.class,
+            order = 25)
+    private @Nullable Instant overwriteCutOver;
+
     @Mixin
     private final ServiceOptions serviceOptions = new ServiceOptions();
 
@@ -302,6 +316,9 @@ public final class SyncCommand implements Callable<Integer> {
             settings = settings.psyncCommand(each.node(), each.name());
         }
         settings = common.isGiven("--existing") ? settings.existing(existing) : settings;
+        if (overwriteCutOver != null) {
+            settings = settings.overwriteCutOver(overwriteCutOver);
+        }
         settings = spool == null ? settings : settings.spool(spool);
         return spoolSize == null ? settings : settings.spoolBytes(spoolSize);
     }
@@ -330,18 +347,26 @@ public final class SyncCommand implements Callable<Integer> {
                 if (every != null) {
                     service.compare(verify, every);
                 }
+                Optional<OrderedCutOver> ordered;
                 try {
-                    follow(sync, speed, log, output);
+                    ordered = follow(sync, speed, log, output);
                 } finally {
                     service.stopComparing();
                 }
-                return cutOver ? cutOver(sync, output) : ExitCode.OK;
+                if (ordered.isPresent() && serviceOptions.logs()) {
+                    log.info("The cut-over is done, and the copy has ended. A restarted sync refuses this target");
+                    return ExitCode.OK;
+                }
+                return cutOver
+                        ? cutOver(sync, output)
+                        : ordered.map(end -> report(end, output)).orElse(ExitCode.OK);
             }
         }
     }
 
-    /** Shows the progress until the copy is stopped, or has caught up if that is the goal. */
-    private void follow(Sync sync, SyncSpeed speed, SyncLog log, Output output) throws InterruptedException {
+    /** Shows the progress until the copy is stopped, an order has ended it, or it has caught up if that is the goal. */
+    private Optional<OrderedCutOver> follow(Sync sync, SyncSpeed speed, SyncLog log, Output output)
+            throws InterruptedException {
         // Check at least once a second, so that a failure ends the command even if --interval is long.
         Duration step = Collections.min(List.of(serviceOptions.interval(), SECOND));
         try (Screen screen = Screen.on(output, !output.isJson() && !serviceOptions.logs() && Output.isTerminal(1))) {
@@ -362,9 +387,15 @@ public final class SyncCommand implements Callable<Integer> {
                     log.throwIfSourceIsEmpty();
                 } while (!sync.awaitInStep(step));
                 show.accept(speed.facts(sync.progress()));
-            } else {
-                sync.await(step, onProgress);
+                return Optional.empty();
             }
+            sync.acceptOrders(comparison(), log);
+            Optional<OrderedCutOver> ordered;
+            do {
+                onProgress.accept(sync.progress());
+                ordered = sync.awaitOrderedCutOver(step);
+            } while (ordered.isEmpty());
+            return ordered;
         }
     }
 
@@ -382,11 +413,14 @@ public final class SyncCommand implements Callable<Integer> {
                             + ". The source takes writes again, and the copy is unchanged; start the cut-over again",
                     e);
         }
-        CutOverFacts facts = CutOverFacts.of(pair, keys, result, Objects.requireNonNull(verifyResult.get()));
-        output.result(facts, facts::print);
-        return result.done()
-                ? ExitCode.OK
-                : facts.verification().verdict().equals("DIFFERENT") ? ExitCode.FINDINGS : ExitCode.FAILURE;
+        return report(
+                new OrderedCutOver(pair.from().toString(), result, Objects.requireNonNull(verifyResult.get())), output);
+    }
+
+    private ExitCode report(OrderedCutOver result, Output output) {
+        CutOverFacts facts = CutOverFacts.of(pair.to(), keys.isByPattern(), result);
+        output.result(facts, stdout -> facts.print(stdout, "the same command continues it"));
+        return facts.exitCode();
     }
 
     private void printProgress(SyncFacts facts, SyncLog log, Output output, Screen screen) {

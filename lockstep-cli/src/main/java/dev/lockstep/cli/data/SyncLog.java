@@ -1,6 +1,7 @@
 package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.Output;
+import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncListener;
@@ -15,7 +16,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Reports the events of a copy. Most appear only with {@code --log}, because without it the progress display shows them. */
-final class SyncLog implements SyncListener {
+final class SyncLog implements SyncListener, CutOverListener {
     private static final Logger LOG = LoggerFactory.getLogger(SyncLog.class);
 
     private final boolean logs;
@@ -72,6 +73,18 @@ final class SyncLog implements SyncListener {
     @Override
     public void keyByKey(String how) {
         keyByKey = true;
+    }
+
+    @Override
+    public void step(String line) {
+        if (logs || !Output.isTerminal(1)) { // it would tear the progress display, and the order's sender shows it
+            note(line);
+        }
+    }
+
+    @Override
+    public void stopTheWriters() {
+        step(CutOverCommand.STOP_THE_WRITERS);
     }
 
     /** Logs the problems that have come or gone since the last call. The listener's events lack some, such as a broken stream. */

@@ -40,11 +40,15 @@ record VerifyFacts(
     }
 
     static VerifyFacts of(Deployment from, Deployment to, boolean byPattern, VerifyResult result) {
+        return of(from.toString(), to.toString(), byPattern, result);
+    }
+
+    static VerifyFacts of(String from, String to, boolean byPattern, VerifyResult result) {
         return new VerifyFacts(
                 1,
                 result.verdict().name(),
-                from.toString(),
-                to.toString(),
+                from,
+                to,
                 result.keys(),
                 result.differing(),
                 result.unsettled(),

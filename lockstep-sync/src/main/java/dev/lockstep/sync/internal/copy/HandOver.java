@@ -5,6 +5,7 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.outlet.Canaries;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.CutOverMark;
 import dev.lockstep.sync.internal.outlet.LeaseKeeper;
 import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
@@ -15,6 +16,7 @@ import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -37,13 +39,19 @@ final class HandOver implements AutoCloseable {
 
     private final LeaseKeeper keeper;
     private final CopyContext context;
+    private final @Nullable String markedSource;
+    /** Null unless the target may have it. */
+    private @Nullable CutOverMark mark;
+
     private @Nullable TargetNodes connected;
     private boolean recordsMayBeGone;
 
     /** Whether the records are gone, and nobody has tried to remove the other own keys yet. */
     private boolean keysLeft;
 
-    HandOver(LeaseKeeper keeper, CopyContext context) {
+    /** @param markedSource the source that a mark in the target shall name; null to leave no mark */
+    HandOver(LeaseKeeper keeper, CopyContext context, @Nullable String markedSource) {
+        this.markedSource = markedSource;
         this.keeper = keeper;
         this.context = context;
     }
@@ -93,13 +101,47 @@ final class HandOver implements AutoCloseable {
                     throw emptied();
                 }
                 recordsMayBeGone = true;
-                primaries.records().ask("DEL", context.own().records());
+                deleteRecords(primaries.records());
                 replicated.await();
             });
         } catch (RetryLaterException e) {
             throw notRemoved(e);
         }
         keysLeft = true;
+    }
+
+    /** In one transaction with the mark, since a copy that finds neither would overwrite the target. */
+    private void deleteRecords(ServerConnection node) throws RetryLaterException, InterruptedException {
+        CommandWords delete = CommandWords.of("DEL", context.own().records());
+        if (markedSource == null) {
+            node.ask(delete);
+            return;
+        }
+        Instant now = Instant.ofEpochSecond(context.wallClock().getAsLong() / 1_000);
+        CutOverMark left =
+                new CutOverMark(context.selection(), now, context.own().name(), markedSource);
+        mark = left;
+        node.askInTransaction(left.writing(), delete);
+    }
+
+    /** After a failure, the application stays with the source, so the target must accept a new copy. */
+    void removeMark() {
+        CutOverMark left = mark;
+        if (left == null) {
+            return;
+        }
+        boolean interrupted = Thread.interrupted();
+        try {
+            withRetries(ATTEMPTS, primaries -> primaries.records().ask(left.removing()));
+        } catch (RetryLaterException | RuntimeException | InterruptedException e) {
+            interrupted |= e instanceof InterruptedException;
+            LOG.warn(
+                    "The cut-over has failed, but the target may have its mark. Start sync again with --overwrite-cut-over {}",
+                    left.time());
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
     }
 
     private SyncException notRemoved(RetryLaterException why) {

@@ -1,6 +1,8 @@
 package dev.lockstep.sync.internal.copy;
 
 import dev.lockstep.sync.CutOver;
+import dev.lockstep.sync.CutOverListener;
+import dev.lockstep.sync.OrderedCutOver;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncProgress;
@@ -12,12 +14,14 @@ import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.LeaseKeeper;
 import dev.lockstep.sync.internal.preflight.CopyWay;
+import dev.lockstep.sync.internal.preflight.CutOverChecks;
 import dev.lockstep.sync.internal.preflight.KnownDeployment;
 import dev.lockstep.sync.internal.preflight.PreflightRun;
 import dev.lockstep.sync.internal.psync.PsyncCopier;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.source.PsyncOffer;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import java.time.Duration;
@@ -26,9 +30,12 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,6 +44,7 @@ public final class RunningCopy implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(RunningCopy.class);
     private static final long POLL_MILLIS = 20;
+    private static final Duration REPORT_EVERY = Duration.ofSeconds(5);
 
     private final ServerAccess source;
     private final CopyContext context;
@@ -45,6 +53,10 @@ public final class RunningCopy implements AutoCloseable {
 
     /** Closes what the constructor opened, last first. */
     private final Deque<Runnable> closers;
+
+    private final AtomicBoolean isCuttingOver = new AtomicBoolean();
+    private volatile boolean endedByFailedCutOver;
+    private volatile @Nullable OrderReceiver orders;
 
     /**
      * @param clock monotonic nanoseconds
@@ -94,6 +106,7 @@ public final class RunningCopy implements AutoCloseable {
             preparation.undo(stored);
             throw e;
         }
+        preparation.removeMarks();
         this.copier = startCopier(checks.way(offer, stored), stored, events);
     }
 
@@ -152,22 +165,55 @@ public final class RunningCopy implements AutoCloseable {
         return true;
     }
 
+    /** Waits without a time limit, and says every few seconds what the copy is doing. */
+    void awaitInStep(Consumer<String> steps) throws InterruptedException {
+        while (!awaitInStep(REPORT_EVERY)) {
+            steps.accept("Waiting until the target has caught up: " + CutOverProgress.of(progress()));
+        }
+    }
+
     /** @param steps receives a line for the user at each step */
     public CutOver cutOver(Duration hold, Proof proof, Consumer<String> steps) throws InterruptedException {
         WriteStop stop = context.options().writesStopped ? WriteStop.STOPPED : WriteStop.PAUSE;
-        return cutOver(hold, stop, proof, steps, () -> {});
+        return cutOver(hold, stop, new HandOver(keeper, context, null), proof, steps, () -> {});
     }
 
-    /**
-     * @param steps receives a line for the user at each step
-     * @param stopTheWriters with {@link WriteStop#ASK}, is run once when the operator must stop the writers
-     * @throws InterruptedException if an interrupt has called the cut-over off
-     */
-    public CutOver cutOver(Duration hold, WriteStop stop, Proof proof, Consumer<String> steps, Runnable stopTheWriters)
+    /** Pauses the source's writes if it can and may, and leaves a mark in the target. */
+    CutOver cutOverByOrder(Order.Terms terms, Proof proof, CutOverListener listener) throws InterruptedException {
+        boolean pauses;
+        try {
+            pauses = terms.mayPause()
+                    && !context.options().writesStopped
+                    && new CutOverChecks(source, context.target(), context.options()).canPause();
+        } catch (OperatorNeededException e) {
+            throw e.forUser();
+        }
+        if (!pauses) {
+            listener.step("The source " + (terms.mayPause() ? "cannot pause writes" : "will not be paused")
+                    + ", so you will be told when to stop the writers. Keep them running until then.");
+        }
+        return cutOver(
+                terms.hold(),
+                pauses ? WriteStop.PAUSE : WriteStop.ASK,
+                new HandOver(keeper, context, source.deployment().toString()),
+                proof,
+                listener::step,
+                listener::stopTheWriters);
+    }
+
+    private CutOver cutOver(
+            Duration hold,
+            WriteStop stop,
+            HandOver handOver,
+            Proof proof,
+            Consumer<String> steps,
+            Runnable stopTheWriters)
             throws InterruptedException {
-        SourcePause pause = new SourcePause(source, stop == WriteStop.PAUSE, context::now);
-        CutOverRun run =
-                new CutOverRun(this, pause, new HandOver(keeper, context), stop, proof, steps, stopTheWriters);
+        if (!isCuttingOver.compareAndSet(false, true)) {
+            throw new SyncException("Another cut-over of this copy is under way, or done");
+        }
+        SourcePause pause = new SourcePause(source, stop == WriteStop.PAUSE, context::now, steps);
+        CutOverRun run = new CutOverRun(this, pause, handOver, stop, proof, steps, stopTheWriters);
         boolean done = false;
         try (pause) {
             CutOver end = run.run(hold);
@@ -179,9 +225,39 @@ public final class RunningCopy implements AutoCloseable {
             if (done) {
                 closers.push(run::close);
             } else {
+                handOver.removeMark();
+                endedByFailedCutOver = run.hasEndedCopy();
+                isCuttingOver.set(false);
                 run.close();
             }
         }
+    }
+
+    /** @param proofs makes a live proof that hands its result to a consumer */
+    public synchronized void acceptOrders(Function<Consumer<VerifyResult>, Proof> proofs, CutOverListener listener) {
+        if (orders != null) {
+            throw new IllegalStateException("This copy accepts orders already");
+        }
+        OrderReceiver receiver = new OrderReceiver(new OrderedCopy(this, proofs), context, listener);
+        orders = receiver;
+        receiver.start();
+    }
+
+    /** Empty if the bound passed first. */
+    public Optional<OrderedCutOver> awaitOrderedCutOver(Duration bound) throws InterruptedException {
+        OrderReceiver receiver = orders;
+        if (receiver == null) {
+            throw new IllegalStateException("This copy accepts no orders; call acceptOrders first");
+        }
+        long until = context.now() + bound.toNanos();
+        while (!receiver.done().isDone()) {
+            throwFailure();
+            if (context.now() - until > 0) {
+                return Optional.empty();
+            }
+            Thread.sleep(POLL_MILLIS);
+        }
+        return Optional.of(receiver.done().join());
     }
 
     /** @throws SyncException if the copy has ended */
@@ -192,10 +268,16 @@ public final class RunningCopy implements AutoCloseable {
         } catch (OperatorNeededException e) {
             throw e.forUser();
         }
+        if (endedByFailedCutOver) {
+            throw new SyncException(
+                    "A cut-over has failed in its last step, after it had stopped the copy. Start sync again");
+        }
     }
 
     @Override
     public void close() {
+        // First, because the cut-over of an order may still add a closer.
+        Optional.ofNullable(orders).ifPresent(OrderReceiver::close);
         runAll(closers.iterator());
     }
 

@@ -13,11 +13,11 @@ import dev.lockstep.topology.Shard;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Pauses writes at all primaries of a source. A thread of its own renews the pause until it is closed or {@link #hold held}. Only one
@@ -32,7 +32,6 @@ final class SourcePause implements AutoCloseable {
      * All primaries are asked at once, and the renewals begin before any other question. So neither their number nor a slow network
      * uses up the first primary's pause. */
 
-    private static final Logger LOG = LoggerFactory.getLogger(SourcePause.class);
     private static final long PAUSE_MILLIS = 10_000;
     private static final long RENEW_MILLIS = 2_000;
     private static final Duration TIMEOUT = Duration.ofSeconds(3);
@@ -45,9 +44,15 @@ final class SourcePause implements AutoCloseable {
     private static final class Paused {
         final Shard shard;
         final ServerConnection probe;
-        long renewedAt;
+        /** Null if the user stops the writes. */
+        final @Nullable OtherPauses others;
 
-        Paused(Shard shard, ServerConnection probe) {
+        long renewedAt;
+        /** The count of CLIENT UNPAUSE when the pause began; -1 before that. */
+        long unpauses = -1;
+
+        Paused(Shard shard, ServerConnection probe, @Nullable OtherPauses others) {
+            this.others = others;
             this.shard = shard;
             this.probe = probe;
         }
@@ -57,6 +62,7 @@ final class SourcePause implements AutoCloseable {
     private final boolean pauses;
 
     private final LongSupplier clock;
+    private final Consumer<String> steps;
     private final List<Paused> nodes = new ArrayList<>();
     private final List<PausedAt> positionsAtStart = new ArrayList<>();
     private final Thread thread = new Thread(this::renew, "lockstep-pause");
@@ -69,8 +75,10 @@ final class SourcePause implements AutoCloseable {
     /**
      * @param pauses false if the user has stopped the writes; it then only watches that the primaries stay the same
      * @param clock monotonic nanoseconds
+     * @param steps receives a line for the user if a pause has to run out by itself
      */
-    SourcePause(ServerAccess source, boolean pauses, LongSupplier clock) {
+    SourcePause(ServerAccess source, boolean pauses, LongSupplier clock, Consumer<String> steps) {
+        this.steps = steps;
         this.pauses = pauses;
         this.source = source;
         this.clock = clock;
@@ -90,11 +98,21 @@ final class SourcePause implements AutoCloseable {
         nodes.clear();
         try {
             for (Shard shard : source.shardsWithSlots()) {
-                nodes.add(
-                        new Paused(shard, source.probe(ShardNodes.primary(shard).address(), TIMEOUT)));
+                nodes.add(connect(shard));
             }
         } catch (RetryLaterException e) {
             throw notPaused(e);
+        }
+    }
+
+    private Paused connect(Shard shard) throws RetryLaterException, InterruptedException {
+        ServerConnection probe = source.probe(ShardNodes.primary(shard).address(), TIMEOUT);
+        try {
+            int slot = shard.slots().get(0).first();
+            return new Paused(shard, probe, pauses ? OtherPauses.at(source, probe, slot) : null);
+        } catch (RetryLaterException | InterruptedException | RuntimeException e) {
+            probe.close();
+            throw e;
         }
     }
 
@@ -158,6 +176,9 @@ final class SourcePause implements AutoCloseable {
         CommandWords command = CommandWords.of("CLIENT", "PAUSE", Long.toString(millis), "WRITE");
         List<CompletableFuture<Reply>> replies = sendAll(command);
         for (int i = 0; i < nodes.size(); i++) {
+            replies.get(i).thenAccept(Objects.requireNonNull(nodes.get(i).others)::countOwn);
+        }
+        for (int i = 0; i < nodes.size(); i++) {
             Paused paused = nodes.get(i);
             Reply reply = paused.probe.awaitOrError(replies.get(i), command);
             if (!(reply instanceof Reply.Status)) {
@@ -176,6 +197,9 @@ final class SourcePause implements AutoCloseable {
 
     private List<PausedAt> askPositions() throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> replies = sendAll(INFO_REPLICATION);
+        if (pauses) {
+            requireNoUnpause();
+        }
         List<PausedAt> positions = new ArrayList<>();
         for (int i = 0; i < nodes.size(); i++) {
             Paused paused = nodes.get(i);
@@ -188,6 +212,18 @@ final class SourcePause implements AutoCloseable {
                     new PausedAt(paused.shard.name(), paused.probe.node(), position.history(), position.offset()));
         }
         return positions;
+    }
+
+    private void requireNoUnpause() throws RetryLaterException, InterruptedException {
+        List<CompletableFuture<Reply>> replies = sendAll(OtherPauses.COUNTERS);
+        for (int i = 0; i < nodes.size(); i++) {
+            Paused paused = nodes.get(i);
+            long unpauses = OtherPauses.unpauses(paused.probe.awaitOrError(replies.get(i), OtherPauses.COUNTERS));
+            if (paused.unpauses >= 0 && unpauses > paused.unpauses) {
+                throw new RetryLaterException("another client has ended the pause of " + paused.probe.node());
+            }
+            paused.unpauses = unpauses;
+        }
     }
 
     private List<CompletableFuture<Reply>> sendAll(CommandWords command) {
@@ -281,7 +317,7 @@ final class SourcePause implements AutoCloseable {
         thread.join();
     }
 
-    /** Ends the pause, unless it is {@link #hold held}. */
+    /** Ends the pause, unless it is {@link #hold held}, or another client may rely on it. */
     @Override
     public void close() {
         boolean interrupted = Thread.interrupted(); // an interrupt would prevent the unpause
@@ -302,27 +338,43 @@ final class SourcePause implements AutoCloseable {
     /** Returns whether the thread was interrupted meanwhile. */
     private boolean unpause() {
         boolean interrupted = false;
-        List<CompletableFuture<Reply>> replies = sendAll(UNPAUSE);
+        List<NodeAddress> stillPaused = new ArrayList<>();
+        List<CompletableFuture<Reply>> counters = sendAll(OtherPauses.COUNTERS);
         for (int i = 0; i < nodes.size(); i++) {
-            ServerConnection probe = nodes.get(i).probe;
             try {
-                try {
-                    probe.awaitOrError(replies.get(i), UNPAUSE);
-                } catch (RetryLaterException e) {
-                    unpauseByNewLink(probe.node());
+                if (!unpause(nodes.get(i), counters.get(i))) {
+                    stillPaused.add(nodes.get(i).probe.node());
                 }
             } catch (InterruptedException e) {
+                stillPaused.add(nodes.get(i).probe.node());
                 interrupted = true;
             }
+        }
+        if (!stillPaused.isEmpty()) {
+            steps.accept(
+                    "The pause of " + stillPaused + " is left to run out, because sync cannot rule out that another"
+                            + " client has paused there too, or gets no answer. Its own pause ends within "
+                            + longestMillis / 1_000 + " s.");
         }
         return interrupted;
     }
 
-    private void unpauseByNewLink(NodeAddress node) throws InterruptedException {
-        try (ServerConnection probe = source.probe(node, TIMEOUT)) {
-            probe.askOrError(UNPAUSE);
-        } catch (RetryLaterException e) {
-            LOG.info("{} takes writes again by itself, in {} s at the most", node, longestMillis / 1_000);
+    /** Returns false if the pause goes on. */
+    private boolean unpause(Paused paused, CompletableFuture<Reply> counters) throws InterruptedException {
+        try {
+            return unpause(paused, paused.probe, counters);
+        } catch (RetryLaterException lost) {
+            try (ServerConnection again = source.probe(paused.probe.node(), TIMEOUT)) {
+                return unpause(paused, again, again.send(OtherPauses.COUNTERS));
+            } catch (RetryLaterException e) {
+                return false;
+            }
         }
+    }
+
+    private static boolean unpause(Paused paused, ServerConnection node, CompletableFuture<Reply> counters)
+            throws RetryLaterException, InterruptedException {
+        return Objects.requireNonNull(paused.others).areNone(node.awaitOrError(counters, OtherPauses.COUNTERS))
+                && node.askOrError(UNPAUSE) instanceof Reply.Status;
     }
 }

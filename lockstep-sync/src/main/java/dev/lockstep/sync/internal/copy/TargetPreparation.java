@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.CopyRegister;
+import dev.lockstep.sync.internal.outlet.CutOverMark;
 import dev.lockstep.sync.internal.outlet.ExistingKeys;
 import dev.lockstep.sync.internal.outlet.LossGuard;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
@@ -15,6 +16,7 @@ import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.preflight.KnownDeployment;
 import dev.lockstep.sync.internal.preflight.SelectionCheck;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -61,6 +63,11 @@ final class TargetPreparation {
         }
         try (TargetNodes primaries = context.connect()) {
             TargetStore store = new TargetStore(primaries);
+            // Again, with the lease: its last holder may just have cut over.
+            String handedOver = CutOverMark.objection(CutOverMark.read(store.records()), options);
+            if (handedOver != null) {
+                throw new SyncException(handedOver);
+            }
             CopyRegister register = context.ownership().register();
             if (stored.isBegun() && !isOtherSource) {
                 releaseExcluded(primaries, stored);
@@ -101,8 +108,29 @@ final class TargetPreparation {
             store.write(context.selection(), source.identity());
             return CopyRecord.NOTHING;
         } catch (RetryLaterException e) {
-            throw new SyncException("The target could not be prepared: " + e.getMessage() + ". Start again", e);
+            throw notPrepared(e);
         }
+    }
+
+    /** Removes the marks of the cut-overs that the user has chosen to overwrite, so that a restart needs no such choice. */
+    void removeMarks() throws InterruptedException {
+        if (options.overwritesCutOver.equals(Instant.EPOCH)) {
+            return;
+        }
+        try (TargetNodes primaries = context.connect()) {
+            for (CutOverMark mark : CutOverMark.read(primaries.records())) {
+                if (mark.concerns(options)) {
+                    LOG.warn("This copy overwrites the keys that the cut-over of {} handed over", mark.time());
+                    primaries.records().ask(mark.removing());
+                }
+            }
+        } catch (RetryLaterException e) {
+            throw notPrepared(e);
+        }
+    }
+
+    private static SyncException notPrepared(RetryLaterException why) {
+        return new SyncException("The target could not be prepared: " + why.getMessage() + ". Start again", why);
     }
 
     /** Deletes the records of a new copy that does not begin. A copy that had begun earlier keeps them, to resume later. */

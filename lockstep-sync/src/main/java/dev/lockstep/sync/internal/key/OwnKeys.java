@@ -23,6 +23,8 @@ import java.util.List;
  * {TAG of 0}:owner   whose target it is, and :epoch    Ownership
  * {TAG}:permit:ID    lets a connection write           Permits, on a node that refuses CLIENT KILL
  * {TAG of 0}:permits which of these there are          Permits
+ * {TAG of 0}:order   an order to cut over, and :report OrderKeys
+ * {TAG of 0}:ended   the marks of ordered cut-overs    CutOverMark, in the unnamed key
  * </pre>
  *
  * <p>docs/sync.md explains them to operators.
@@ -66,6 +68,19 @@ public record OwnKeys(String name) {
 
     public String epoch() {
         return checkpoints(0) + ":epoch";
+    }
+
+    public String order() {
+        return checkpoints(0) + ":order";
+    }
+
+    public String report() {
+        return checkpoints(0) + ":report";
+    }
+
+    /** One key for the copies of all names. */
+    public static String marks() {
+        return UNNAMED.checkpoints(0) + ":ended";
     }
 
     public String doubts() {

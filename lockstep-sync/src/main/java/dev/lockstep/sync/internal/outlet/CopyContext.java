@@ -62,7 +62,7 @@ public final class CopyContext {
             LongSupplier wallClock) {
         this.target = target;
         this.timeout = target.deployment().timeout();
-        this.ownership = new Ownership(new CopyRegister(options.selection, source));
+        this.ownership = new Ownership(new CopyRegister(options.selection, source), options);
         this.fence = new Fence(ownership, leftOut);
         this.options = options;
         this.throttle = options.newThrottle(clock);

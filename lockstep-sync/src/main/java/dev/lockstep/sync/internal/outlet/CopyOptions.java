@@ -11,6 +11,7 @@ import dev.lockstep.topology.Deployment;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -37,6 +38,9 @@ public final class CopyOptions implements Cloneable {
     public boolean acceptsLoss;
     public boolean endsByCutOver;
     public boolean writesStopped;
+    /** The marks of cut-overs up to this time do not stop the copy. */
+    public Instant overwritesCutOver = Instant.EPOCH;
+
     public Set<Loss> losses = Set.of();
     public Way way = Way.AUTO;
     public PsyncName psync = PsyncName.USUAL;

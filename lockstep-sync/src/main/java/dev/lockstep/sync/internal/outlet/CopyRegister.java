@@ -160,7 +160,7 @@ public final class CopyRegister {
         }
     }
 
-    static Listed read(ServerConnection node) throws RetryLaterException, InterruptedException {
+    public static Listed read(ServerConnection node) throws RetryLaterException, InterruptedException {
         return Listed.of(node.ask("HGETALL", KEY), node.ask("GET", OwnKeys.UNNAMED.owner()));
     }
 

@@ -38,6 +38,7 @@ public final class Ownership {
 
     private final String owner;
     private final String run;
+    private final CopyOptions options;
     private final OwnKeys own;
     private final CopyRegister register;
     private volatile long epoch;
@@ -46,7 +47,8 @@ public final class Ownership {
     private volatile @Nullable String lost;
 
     /** Each run of a copy in this process has an instance of its own. */
-    Ownership(CopyRegister register) {
+    Ownership(CopyRegister register, CopyOptions options) {
+        this.options = options;
         this.register = register;
         this.own = register.own();
         this.run = Long.toHexString(new SecureRandom().nextLong());
@@ -59,6 +61,11 @@ public final class Ownership {
         } catch (UnknownHostException e) {
             return "unknown host";
         }
+    }
+
+    /** This process, as the lease names it. */
+    public String owner() {
+        return owner;
     }
 
     public CopyRegister register() {
@@ -125,9 +132,14 @@ public final class Ownership {
     /**
      * Whether this process may take a missing lease again: it expired without a new owner, or the target was emptied.
      *
-     * @throws OperatorNeededException if this is another server, with data of its own
+     * @throws OperatorNeededException if this is another server, with data of its own, or an order has ended the copy
      */
     private boolean mayRetake(ServerConnection node) throws RetryLaterException, InterruptedException {
+        String handedOver = CutOverMark.objection(CutOverMark.read(node), options);
+        if (handedOver != null) { // by a later process, while this one stood still
+            lost = handedOver;
+            check();
+        }
         String latest = node.ask("GET", own.epoch()).string();
         if (latest != null) {
             return latest.equals(Long.toString(epoch));

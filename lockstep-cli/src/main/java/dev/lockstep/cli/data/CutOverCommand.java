@@ -1,0 +1,118 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.cli.shared.CommonOptions;
+import dev.lockstep.cli.shared.DeploymentConverter;
+import dev.lockstep.cli.shared.ExitCode;
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.StopSignal;
+import dev.lockstep.sync.CutOverListener;
+import dev.lockstep.sync.CutOverOrder;
+import dev.lockstep.sync.OrderedCutOver;
+import dev.lockstep.topology.Deployment;
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code lockstep cut-over}: tells a running {@code sync} to end its copy, so that the application can switch. */
+@Command(
+        name = "cut-over",
+        description = {
+            "Tells a running sync to end its copy, so that the application can switch to the target.",
+            "The order goes through the target, so sync may run anywhere, also as a service. It compares both sides while"
+                    + " writes go on. Then it pauses the source's writes, or tells you to stop the writers if the source"
+                    + " cannot pause, and compares the rest. This command shows the progress, and says when to switch.",
+            "Ctrl-C calls the cut-over off, and sync goes on copying."
+        },
+        footer = {
+            "",
+            "If the URI has no password, that of LOCKSTEP_TARGET_AUTH is used, or else that of REDISCLI_AUTH.",
+            "",
+            "Exit codes:",
+            "  0    done: point the application to the target now",
+            "  1    no sync took the order, or the cut-over failed",
+            "  3    the two sides differ",
+            "  130  called off by Ctrl-C",
+            "",
+            "Example:",
+            "  ${ROOT-COMMAND-NAME} cut-over --to redis-cluster://new:7000"
+        })
+public final class CutOverCommand implements Callable<Integer> {
+
+    static final String STOP_THE_WRITERS =
+            "Stop the writers now. The cut-over sees by itself when they have stopped, and then tells you to switch.";
+
+    @Option(
+            names = "--to",
+            paramLabel = "URI",
+            required = true,
+            description = "The target of the running sync.",
+            converter = DeploymentConverter.OfTarget.class,
+            order = 1)
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private Deployment to;
+
+    @Option(
+            names = "--copy-name",
+            paramLabel = "NAME",
+            description = "The name of the copy, if sync was given one.",
+            order = 2)
+    private @Nullable String copyName;
+
+    @Option(
+            names = "--hold",
+            paramLabel = "TIME",
+            description =
+                    "How much longer a paused source accepts no writes after the cut-over, at least 10s. Default: 60s.",
+            order = 3)
+    private Duration hold = Duration.ofMinutes(1);
+
+    @Option(
+            names = "--no-pause",
+            description = "Do not pause the source's writes, but tell me when to stop the writers.",
+            order = 4)
+    private boolean noPause;
+
+    @Option(
+            names = "--compare-paused",
+            description =
+                    "Compare every key while writes are paused or stopped. Default: only the keys that changed last.",
+            order = 5)
+    private boolean comparePaused;
+
+    @Mixin
+    private final CommonOptions common = CommonOptions.withJson(
+            30, "Print one JSON object when the writers must stop, and one with the result. Progress goes to stderr.");
+
+    /** Tells a script what it has to do. */
+    record Request(int schemaVersion, boolean stopTheWriters) {}
+
+    @Override
+    public Integer call() throws Exception {
+        Output output = common.output();
+        CutOverOrder order = common.checked(this::order).listener(new CutOverListener() {
+            @Override
+            public void step(String line) {
+                output.progress(line);
+            }
+
+            @Override
+            public void stopTheWriters() {
+                output.result(new Request(1, true), stdout -> stdout.line(STOP_THE_WRITERS));
+            }
+        });
+        return StopSignal.run(ExitCode.INTERRUPTED, () -> {
+            OrderedCutOver result = order.give();
+            CutOverFacts facts = CutOverFacts.of(to, false, result);
+            output.result(facts, stdout -> facts.print(stdout, "sync keeps running"));
+            return facts.exitCode();
+        });
+    }
+
+    private CutOverOrder order() {
+        CutOverOrder order = CutOverOrder.to(to).hold(hold).pause(!noPause).comparePaused(comparePaused);
+        return copyName == null ? order : order.copyName(copyName);
+    }
+}

@@ -1,0 +1,32 @@
+package dev.lockstep.sync.internal.copy;
+
+import dev.lockstep.sync.SyncProgress;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+
+/** Says in one line what a copy lacks, for a user who waits for its cut-over. */
+final class CutOverProgress {
+
+    private CutOverProgress() {}
+
+    /** Names the shard that is furthest behind. */
+    static String of(List<SyncProgress.Lane> shards) {
+        return shards.stream()
+                .min(Comparator.comparing(
+                                (SyncProgress.Lane shard) -> shard.trouble().isEmpty())
+                        .thenComparing(SyncProgress.Lane::phase)
+                        .thenComparing(SyncProgress.Lane::lagMillis, Comparator.reverseOrder()))
+                .map(shard -> "shard " + shard.shard() + " " + state(shard)
+                        + (shard.trouble().isEmpty() ? "" : ": " + shard.trouble()))
+                .orElse("the copy is connecting");
+    }
+
+    private static String state(SyncProgress.Lane shard) {
+        return switch (shard.phase()) {
+            case CONNECTING -> "is connecting";
+            case FULL_COPY -> String.format(Locale.ROOT, "has copied %,d keys of its full copy", shard.keys());
+            case CATCH_UP, LIVE -> String.format(Locale.ROOT, "lags by %.1f s", shard.lagMillis() / 1000.0);
+        };
+    }
+}

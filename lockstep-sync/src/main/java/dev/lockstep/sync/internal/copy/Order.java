@@ -1,0 +1,48 @@
+package dev.lockstep.sync.internal.copy;
+
+import java.time.Duration;
+import java.util.Properties;
+
+/**
+ * An order to cut over, as it stands in the target. Immutable.
+ *
+ * @param id tells it from other orders
+ * @param addressee the process that held the target's lease when the order was given. No other one may carry it out.
+ * @param isCalledOff whether the sender has withdrawn it
+ */
+public record Order(String id, String addressee, Terms terms, boolean isCalledOff) {
+
+    /** What the user has chosen. The setters of {@code CutOverOrder} explain each. */
+    public record Terms(Duration hold, boolean mayPause, boolean comparesPaused) {}
+
+    Order addressedTo(String owner) {
+        return new Order(id, owner, terms, isCalledOff);
+    }
+
+    Order calledOff() {
+        return new Order(id, addressee, terms, true);
+    }
+
+    Properties toFields() {
+        Properties fields = new Properties();
+        fields.setProperty("id", id);
+        fields.setProperty("addressee", addressee);
+        fields.setProperty("hold", terms.hold.toString());
+        fields.setProperty("may-pause", Boolean.toString(terms.mayPause));
+        fields.setProperty("compares-paused", Boolean.toString(terms.comparesPaused));
+        fields.setProperty("called-off", Boolean.toString(isCalledOff));
+        return fields;
+    }
+
+    /** @throws RuntimeException if the fields are not those of {@link #toFields} */
+    static Order of(Properties fields) {
+        return new Order(
+                fields.getProperty("id", ""),
+                fields.getProperty("addressee", ""),
+                new Terms(
+                        Duration.parse(fields.getProperty("hold", "")),
+                        Boolean.parseBoolean(fields.getProperty("may-pause")),
+                        Boolean.parseBoolean(fields.getProperty("compares-paused"))),
+                Boolean.parseBoolean(fields.getProperty("called-off")));
+    }
+}

@@ -1,0 +1,216 @@
+package dev.lockstep.sync;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.verify.Difference;
+import dev.lockstep.sync.verify.Verify;
+import dev.lockstep.topology.Deployment;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A cut-over that is ordered through the target, and the mark that it leaves. */
+class CutOverOrderIT {
+
+    private static final Duration BOUND = Duration.ofSeconds(60);
+
+    @TempDir
+    Path spool;
+
+    private final List<String> logOfSync = new CopyOnWriteArrayList<>();
+
+    private static Deployment at(LocalDeployment deployment) {
+        return Deployment.parse(Copies.slow(deployment.uri()));
+    }
+
+    private Sync takingOrders(SyncSettings settings, Verify verify) throws InterruptedException {
+        Sync sync = Copies.inStep(settings, BOUND);
+        sync.acceptOrders(verify, new CutOverListener() {
+            @Override
+            public void step(String line) {
+                logOfSync.add(line);
+            }
+        });
+        return sync;
+    }
+
+    private Sync takingOrders(LocalDeployment source, LocalDeployment target) throws InterruptedException {
+        return takingOrders(Copies.slow(source, target, spool), Verify.between(at(source), at(target)));
+    }
+
+    private static Instant timeIn(String refusal) {
+        return Instant.parse(refusal.substring(refusal.lastIndexOf(' ') + 1));
+    }
+
+    private static void unpause(LocalDeployment deployment) {
+        deployment.primaries().forEach(primary -> primary.command("CLIENT", "UNPAUSE"));
+    }
+
+    @Test
+    void anOrderEndsTheRunningCopyAndItsMarkStopsARestartButNotTheWayBack() throws InterruptedException {
+        try (LocalDeployment old = LocalRedis.standalone().start();
+                LocalDeployment fresh =
+                        LocalRedis.cluster().shards(2).replicas(0).start()) {
+            Copies.fill(old, "key:", 300, 10);
+            try (Sync sync = takingOrders(old, fresh)) {
+                String fullCopies = Copies.fullCopies(old.primaries());
+                OrderedCutOver result = CutOverOrder.to(at(fresh)).give();
+                assertThat(result.cutOver().done()).isTrue();
+                assertThat(result.cutOver().held()).isPositive();
+                assertThat(result.verification().keys()).isEqualTo(300);
+                assertThat(sync.awaitOrderedCutOver(BOUND)).isPresent();
+                assertThat(Copies.fullCopies(old.primaries())).isEqualTo(fullCopies);
+            }
+            assertThat(fresh.primaries().stream()
+                            .flatMap(node -> ((List<?>) node.command("KEYS", "lockstep:*")).stream()))
+                    .map(String::valueOf)
+                    .containsExactly(OwnKeys.marks());
+            assertThatThrownBy(CutOverOrder.to(at(fresh))::give).hasMessageContaining("has ended the copy already");
+
+            Copies.fill(fresh, "later:", 20, 10);
+            Map<String, String> inUse = Contents.of(fresh, 1, 0);
+            SyncSettings again = Copies.slow(old, fresh, spool);
+            List<Preflight.Finding> obstacles = again.preflight().obstacles();
+            assertThat(obstacles).hasSize(1);
+            String refusal = obstacles.get(0).toString();
+            assertThat(refusal).contains("--overwrite-cut-over");
+            assertThatThrownBy(again::start).isInstanceOf(SyncException.class).hasMessage(refusal);
+            assertThatThrownBy(again.existing(Existing.WIPE)
+                            .overwriteCutOver(timeIn(refusal).minusSeconds(1))::start)
+                    .hasMessage(refusal);
+            assertThat(Contents.of(fresh, 1, 0)).isEqualTo(inUse);
+
+            unpause(old);
+            try (Sync back = takingOrders(fresh, old)) {
+                assertThat(CutOverOrder.to(at(old)).give().cutOver().done()).isTrue();
+                assertThat(back.awaitOrderedCutOver(BOUND)).isPresent();
+            }
+            assertThat(Copies.count(old, "later:")).isEqualTo(20);
+
+            unpause(fresh);
+            Copies.fill(old, "last:", 5, 10);
+            Copies.inStep(again.overwriteCutOver(timeIn(refusal)), BOUND).close();
+            Copies.inStep(again, BOUND).close(); // the mark is gone, so the option is needed only once
+            assertThat(Copies.count(fresh, "last:")).isEqualTo(5);
+        }
+    }
+
+    @Test
+    @Tag("long")
+    void aDifferenceReachesTheSenderAndTheCopyTakesTheNextOrder() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            Copies.fill(source, "a:", 10, 10);
+            assertThatThrownBy(CutOverOrder.to(at(target))::give).hasMessageContaining("No sync copies to this target");
+            try (Sync sync = takingOrders(
+                    Copies.slow(source, target, spool).copyName("a").include("a:*"),
+                    Verify.between(at(source), at(target)).include("a:*").sharedTarget())) {
+                assertThatThrownBy(CutOverOrder.to(at(target))::give).hasMessageContaining("It has the copies [a]");
+                CutOverOrder order = CutOverOrder.to(at(target)).copyName("a");
+                target.primary().command("SET", "a:3", "wrong");
+                OrderedCutOver first = order.give();
+                assertThat(first.cutOver().done()).isFalse();
+                assertThat(first.verification().differences())
+                        .extracting(Difference::key)
+                        .containsExactly("a:3");
+                assertThat(target.primary().command("EXISTS", OwnKeys.marks())).isEqualTo(0L);
+
+                source.primary().command("SET", "a:3", "right");
+                assertThat(order.comparePaused(true).give().cutOver().done()).isTrue();
+                assertThat(sync.awaitOrderedCutOver(BOUND)).isPresent();
+            }
+            SyncSettings next = Copies.slow(source, target, spool);
+            assertThatThrownBy(next::start).as("a copy of all keys").hasMessageContaining("--overwrite-cut-over");
+            Copies.inStep(next.copyName("b").include("b:*"), BOUND).close();
+        }
+    }
+
+    @Test
+    @Tag("long")
+    void aSenderThatIsInterruptedOrHangsCallsTheCutOverOff() throws InterruptedException {
+        ScheduledExecutorService application = Executors.newSingleThreadScheduledExecutor();
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            LocalServer written = source.primary();
+            written.command("SET", "counter", "0");
+            try (Sync sync = takingOrders(source, target)) {
+                // It never stops, so no cut-over can end by itself.
+                application.scheduleWithFixedDelay(
+                        () -> written.command("INCR", "counter"), 0, 20, TimeUnit.MILLISECONDS);
+                CutOverOrder order = CutOverOrder.to(at(target)).pause(false);
+                assertThatThrownBy(order.listener(atFirstLine(() -> {
+                            assertThatThrownBy(order::give).hasMessageContaining("Another order");
+                            Thread.currentThread().interrupt();
+                        }))::give)
+                        .isInstanceOf(InterruptedException.class);
+                assertThat(logOfSync).anyMatch(line -> line.contains("the order was withdrawn"));
+
+                Runnable hang = () -> await().atMost(BOUND)
+                        .until(() -> logOfSync.stream().anyMatch(line -> line.contains("has died, hangs")));
+                assertThatThrownBy(order.listener(atFirstLine(hang))::give)
+                        .isInstanceOf(SyncException.class)
+                        .hasMessageContaining("called off")
+                        .hasMessageEndingWith("Sync keeps running");
+                application.shutdownNow();
+                assertThat(sync.awaitOrderedCutOver(Duration.ZERO)).isEmpty();
+                Copies.awaitInStep(sync, BOUND);
+                assertThat(target.primary().command("EXISTS", OwnKeys.marks())).isEqualTo(0L);
+            }
+        } finally {
+            application.shutdownNow();
+        }
+    }
+
+    private static CutOverListener atFirstLine(Runnable action) {
+        AtomicBoolean first = new AtomicBoolean(true);
+        return new CutOverListener() {
+            @Override
+            public void step(String line) {
+                if (first.getAndSet(false)) {
+                    action.run();
+                }
+            }
+        };
+    }
+
+    @Test
+    @Tag("long")
+    void aProcessThatWasCutOffDoesNotOverwriteWhatItsSuccessorHasHandedOver() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().links(true).start()) {
+            Copies.fill(source, "key:", 10, 10);
+            Deployment direct = Deployment.parse(
+                    Copies.slow("redis://127.0.0.1:" + target.primary().directPort()));
+            try (Sync cutOff = takingOrders(source, target)) {
+                target.clientLink(target.primary()).cut();
+                target.primary().command("DEL", OwnKeys.UNNAMED.owner()); // as if the lease had run out
+                try (Sync successor = takingOrders(
+                        Sync.from(at(source)).to(direct).spool(spool), Verify.between(at(source), direct))) {
+                    CutOverOrder.to(direct).give();
+                    assertThat(successor.awaitOrderedCutOver(BOUND)).isPresent();
+                }
+                target.primary().command("SET", "key:1", "of the application");
+                target.clientLink(target.primary()).heal();
+                assertThatThrownBy(() -> cutOff.awaitOrderedCutOver(BOUND))
+                        .hasMessageContaining("A cut-over ended the copy");
+            }
+            assertThat(target.primary().command("GET", "key:1")).isEqualTo("of the application");
+        }
+    }
+}
