@@ -17,6 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Values beyond the target's proto-max-bulk-len. The target is of {@code -Dlockstep.other-server-bin}, else Redis 7.0. */
@@ -142,6 +143,46 @@ class LargeValuesIT {
             Copies.awaitInStep(sync, BOUND);
             assertEqual(source, target, 1);
             assertThat(renames(target.primary())).isPositive();
+        }
+    }
+
+    @Test
+    @Tag("long")
+    void aValueBeyondTheQueryBufferIsBuiltByCommands() throws Exception {
+        try (LocalDeployment source = plain();
+                LocalDeployment target = LocalRedis.standalone()
+                        .config("client-query-buffer-limit", "1mb")
+                        .start()) {
+            fill(source, 0, "'HSET', 'hash', i, e .. e");
+            Copies.inStep(Copies.slow(source, target, folder), BOUND).close();
+            assertEqual(source, target, 1);
+        }
+    }
+
+    @ParameterizedTest
+    @Tag("long")
+    @CsvSource({
+        "client-query-buffer-limit, false",
+        "client-query-buffer-limit, true",
+        "proto-max-bulk-len, false",
+        "proto-max-bulk-len, true"
+    })
+    void aValueBeyondAHiddenLimitEndsTheCopyByName(String setting, boolean live) throws InterruptedException {
+        try (LocalDeployment source = plain();
+                LocalDeployment target =
+                        LocalRedis.standalone().config(setting, "1mb").start()) {
+            run(target, "ACL SETUSER default -config|get");
+            String write = "SET large " + "x".repeat(3 << 20);
+            run(source, live ? "SET small 1" : write);
+            try (Sync sync = Copies.slow(source, target, folder).start()) {
+                if (live) {
+                    Copies.awaitInStep(sync, BOUND);
+                    run(source, write);
+                }
+                await().atMost(BOUND)
+                        .untilAsserted(() -> assertThatThrownBy(() -> sync.awaitInStep(Duration.ofSeconds(1)))
+                                .hasMessageContainingAll("key 'large'", setting));
+            }
         }
     }
 

@@ -34,15 +34,15 @@ import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes values that are longer than the target's {@code proto-max-bulk-len}. It expects database 0 to be selected, and leaves
- * it so. Confined to one thread.
+ * Writes values that are longer than the target's {@code proto-max-bulk-len} or {@code client-query-buffer-limit}. It expects
+ * database 0 to be selected, and leaves it so. Confined to one thread.
  */
 public final class LargeValues {
     /* Commands build the value under a temporary key of the same slot, and RENAME puts it in place, so no reader sees a part of it.
      * Each slot of the source needs only one temporary key there, since only one source shard writes it. A hash lists that key while
      * it exists: after a crash the value may be gone at the source, and then nothing else would lead to the leftover. */
 
-    /** The least value that a server accepts for {@code proto-max-bulk-len}. */
+    /** The least value that a server accepts for these settings. */
     private static final long LEAST_LIMIT = 1 << 20;
 
     /** The place of the payload in RESTORE. */
@@ -86,6 +86,11 @@ public final class LargeValues {
         return hidingTheirLimit.contains(primary) && (type == RdbType.STRING || type == RdbType.MODULE_2);
     }
 
+    /** What to add to a server's refusal, if that is of a payload beyond a limit that the server hides. */
+    static String advice(String refusal) {
+        return refusal.contains("invalid bulk length") ? " (the value is longer than its proto-max-bulk-len)" : "";
+    }
+
     /** Managed services have no CONFIG; they get the default. */
     private long limit(TargetNode primary) throws RetryLaterException, InterruptedException {
         Long limit = limits.get(primary);
@@ -93,6 +98,8 @@ public final class LargeValues {
             primary.drain();
             String setting = primary.connection().setting("proto-max-bulk-len");
             limit = setting == null ? CommandStream.MAX_BULK : Long.parseLong(setting);
+            String buffer = primary.connection().setting("client-query-buffer-limit");
+            limit = buffer == null ? limit : Math.min(limit, Long.parseLong(buffer));
             limits.put(primary, limit);
             if (setting == null) {
                 hidingTheirLimit.add(primary);

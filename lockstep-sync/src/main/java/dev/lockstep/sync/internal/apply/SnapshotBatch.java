@@ -3,6 +3,8 @@ package dev.lockstep.sync.internal.apply;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.Resp;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.outlet.StuckKeys;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.rdb.RdbString;
 import dev.lockstep.sync.internal.server.Reply;
@@ -36,6 +38,7 @@ final class SnapshotBatch implements Consumer<Reply> {
     private int slot;
     private long firstGathered;
 
+    private Runnable whenDone = () -> {};
     private int answered; // confined to the event loop
     private volatile boolean done;
 
@@ -75,6 +78,13 @@ final class SnapshotBatch implements Consumer<Reply> {
             places = Arrays.copyOf(places, 2 * count);
         }
         places[count++] = place;
+    }
+
+    /** Notes the value that is written next, if it is large. Such a value ends its batch. */
+    void carry(int database, RdbString key, long length) {
+        if (length >= StuckKeys.LARGE_BYTES) {
+            whenDone = to.carry(DatabaseKey.of(database, SnapshotKeys.copy(key)), length);
+        }
     }
 
     /** Adds a string to the MSET of its slot. */
@@ -136,6 +146,7 @@ final class SnapshotBatch implements Consumer<Reply> {
         }
         if (++answered == count) {
             done = true;
+            whenDone.run();
         }
     }
 

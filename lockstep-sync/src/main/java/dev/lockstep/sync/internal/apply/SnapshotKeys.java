@@ -173,7 +173,8 @@ public final class SnapshotKeys {
         RdbSplitter keys = walk();
         while (keys.next() != RdbSplitter.Item.END) {
             if (keys.value().from() == place) {
-                String named = "key '" + shown(keys.key()) + "' (database " + keys.db() + "): " + refusal;
+                String named = "key '" + shown(keys.key()) + "' (database " + keys.db() + "): " + refusal
+                        + LargeValues.advice(refusal);
                 String type = keys.value().moduleType();
                 return type == null || !ModuleTrial.isUnreadable(refusal)
                         ? named

@@ -86,6 +86,7 @@ public final class SnapshotWriter {
             flush(); // so that no other command shares the batch of this one
         }
         SnapshotBatch batch = gathered(place);
+        batch.carry(database, key, value.length());
         ByteBuf out = head(batch.command(place), key, expireAt, value.length());
         if (small) {
             value.writeTo((data, length) -> out.writeBytes(data, 0, length));
@@ -143,6 +144,7 @@ public final class SnapshotWriter {
             flush(); // so that no other command shares the batch of this one
         }
         SnapshotBatch batch = gathered(value.from());
+        batch.carry(selected, key, value.payloadLength());
         ByteBuf out = head(batch.command(value.from()), key, expireAt, value.payloadLength());
         if (isInMemory) {
             value.writePayload(out, stamp);

@@ -2,6 +2,8 @@ package dev.lockstep.sync.internal.apply;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ExpectedReply;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.server.Reply;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -23,6 +25,13 @@ public record TargetCommand(int database, CommandWords words, ExpectedReply expe
 
     public int bytes() {
         return words.bytes();
+    }
+
+    /** For messages. A command of a module is taken to begin with its key. */
+    public DatabaseKey firstKey() {
+        ReplicatedCommand known = ReplicatedCommand.of(words);
+        int[] places = known == null ? new int[0] : known.keys().ifAny(words);
+        return DatabaseKey.of(database, words.bytes(places.length > 0 ? places[0] : Math.min(1, words.count() - 1)));
     }
 
     /** Null if an equal target may give this reply. */

@@ -5,6 +5,7 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.StuckKeys;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
@@ -15,6 +16,7 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -93,17 +95,27 @@ public final class ValueWriter {
     private void sendSelected(List<Write> writes) throws RetryLaterException, InterruptedException {
         Map<TargetNode, List<Write>> batches = writes.stream().collect(Collectors.groupingBy(Write::primary));
         Map<TargetNode, CompletableFuture<List<Reply>>> sent = new HashMap<>();
+        IdentityHashMap<Write, Runnable> carried = new IdentityHashMap<>();
+        for (Write write : writes) {
+            if (write.command().bytes() >= StuckKeys.LARGE_BYTES) {
+                carried.put(
+                        write,
+                        write.primary().carry(write.key(), write.command().bytes()));
+            }
+        }
         batches.forEach((primary, batch) -> sent.put(
                 primary,
                 primary.connection().sendAll(batch.stream().map(Write::command).toList())));
         for (Map.Entry<TargetNode, List<Write>> batch : batches.entrySet()) {
             TargetNode primary = batch.getKey();
             List<Reply> replies = primary.connection().awaitAll(Objects.requireNonNull(sent.get(primary)));
+            batch.getValue().stream().map(carried::get).filter(Objects::nonNull).forEach(Runnable::run);
             for (int i = 0; i < replies.size(); i++) {
                 if (replies.get(i) instanceof Reply.Failure failure) {
                     throw failure.retryOrStop(
                             primary.node() + " of the target refused the "
-                                    + batch.getValue().get(i).key() + ": " + failure.text(),
+                                    + batch.getValue().get(i).key() + ": " + failure.text()
+                                    + LargeValues.advice(failure.text()),
                             ". Remove the cause, or leave the key out with --exclude");
                 }
             }

@@ -96,7 +96,7 @@ final class TargetPreparation {
                 }
             } else if (options.existing == Existing.WIPE) {
                 existing.warnOfWipe();
-                existing.wipe();
+                context.wipe().request(source.identity());
             }
             if (isOtherSource) {
                 LOG.warn(

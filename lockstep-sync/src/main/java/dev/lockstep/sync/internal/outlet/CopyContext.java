@@ -35,6 +35,7 @@ public final class CopyContext {
     private final Libraries libraries = new Libraries();
     private final TouchedKeys touched = new TouchedKeys();
     private final StuckKeys stuckKeys = new StuckKeys();
+    private final PendingWipe wipe = new PendingWipe();
     private final CopyOptions options;
     private final Throttle throttle;
     private final Consumer<String> leftOut;
@@ -95,7 +96,7 @@ public final class CopyContext {
     }
 
     TargetNode unconnected(NodeAddress node) {
-        return new TargetNode(node, UNANSWERED_BYTES, clock, timeout, throttle);
+        return new TargetNode(node, UNANSWERED_BYTES, clock, timeout, throttle, stuckKeys);
     }
 
     public TargetShape shape() {
@@ -178,6 +179,10 @@ public final class CopyContext {
 
     public Fence fence() {
         return fence;
+    }
+
+    public PendingWipe wipe() {
+        return wipe;
     }
 
     public StuckKeys stuckKeys() {

@@ -3,20 +3,22 @@ package dev.lockstep.sync.internal.outlet;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Counts how often a server gave no answer while a large key was copied. Each new attempt blocks the source for a DUMP, so the copy gives
- * up after a few. Confined to one thread.
+ * Counts how often a server gave no answer while a large key was copied. A server closes the connection if a request or a reply is beyond
+ * its limits, and would do so for ever. So the copy gives up after a few attempts. Thread-safe.
  */
 public final class StuckKeys {
 
-    private static final long LARGE_BYTES = 1 << 20;
+    /** A little less than the lowest limit that a server can have. */
+    public static final long LARGE_BYTES = 1_000_000;
+
     private static final int ATTEMPTS = 3;
 
-    private final Map<DatabaseKey, Integer> failures = new HashMap<>();
+    private final Map<DatabaseKey, Integer> failures = new ConcurrentHashMap<>();
 
     /**
      * Returns the failure that ends the session.
@@ -28,15 +30,15 @@ public final class StuckKeys {
         if (bytes < LARGE_BYTES || !why.isUnanswered()) {
             return why;
         }
-        String what = String.format(Locale.ROOT, "%s, which has about %,d MiB", key, bytes >> 20);
+        String what = String.format(Locale.ROOT, "%s, about %,d MiB", key, Math.max(1, bytes >> 20));
         if (failures.merge(key, 1, Integer::sum) < ATTEMPTS) {
             return new RetryLaterException("the " + what + ", did not arrive: " + why.getMessage());
         }
         throw new OperatorNeededException(ATTEMPTS + " attempts to copy the " + what + ", have failed; the last one: "
                 + why.getMessage()
                 + ". If the server needs longer for this value, raise the timeout in its URI. If it closes the connection, raise"
-                + " its client-output-buffer-limit (source) or client-query-buffer-limit (target). Or leave the key out with"
-                + " --exclude");
+                + " its client-output-buffer-limit (source), or its client-query-buffer-limit and proto-max-bulk-len"
+                + " (target). Or leave the key out with --exclude");
     }
 
     public void arrived(DatabaseKey key) {

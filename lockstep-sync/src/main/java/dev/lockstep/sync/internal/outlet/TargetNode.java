@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.outlet;
 
+import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerLink;
@@ -8,7 +9,9 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.ErrorCode;
 import io.netty.buffer.ByteBuf;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
@@ -31,6 +34,11 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     private final Throttle throttle;
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
+    private final StuckKeys stuck;
+
+    /** The sizes of the large writes that have not been answered. */
+    private final Map<DatabaseKey, Long> carried = new ConcurrentHashMap<>();
+
     private @Nullable ServerLink link;
 
     // Guarded by the lock.
@@ -51,7 +59,14 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
      * @param clock monotonic nanoseconds
      * @param timeout how long to wait for a reply
      */
-    public TargetNode(NodeAddress node, long mostBytes, LongSupplier clock, Duration timeout, Throttle throttle) {
+    public TargetNode(
+            NodeAddress node,
+            long mostBytes,
+            LongSupplier clock,
+            Duration timeout,
+            Throttle throttle,
+            StuckKeys stuck) {
+        this.stuck = stuck;
         this.throttle = throttle;
         this.node = node;
         this.mostBytes = mostBytes;
@@ -117,6 +132,33 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
                 answered(bytes);
             }
         });
+    }
+
+    /**
+     * Notes a write of at least {@link StuckKeys#LARGE_BYTES} before it is sent.
+     *
+     * @return to be run, on any thread, when the node has answered it
+     */
+    public Runnable carry(DatabaseKey key, long bytes) {
+        carried.put(key, bytes);
+        return () -> {
+            carried.remove(key);
+            stuck.arrived(key);
+        };
+    }
+
+    /** As {@link StuckKeys#failed}, for the largest write that this node has left unanswered; {@code why} itself if there is none. */
+    RetryLaterException blameLargeWrite(RetryLaterException why) {
+        if (!link().isLost() && !why.isUnanswered()) {
+            return why;
+        }
+        return carried.entrySet().stream()
+                .max(Map.Entry.comparingByValue())
+                .map(largest -> stuck.failed(
+                        largest.getKey(),
+                        largest.getValue(),
+                        RetryLaterException.unanswered(String.valueOf(why.getMessage()))))
+                .orElse(why);
     }
 
     /** Waits until the rate limit allows this many more keys or commands. */
@@ -201,7 +243,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
         if (link != null && link.hasMoved()) { // a large batch may need longer than any timeout
             answeredAt = clock.getAsLong();
         } else if (clock.getAsLong() - since > timeout.toNanos()) {
-            throw new RetryLaterException(node + " has not answered for " + timeout.toMillis() + " ms");
+            throw RetryLaterException.unanswered(node + " has not answered for " + timeout.toMillis() + " ms");
         }
     }
 

@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.server.ServerLink;
 import dev.lockstep.sync.internal.server.ShardNodes;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
@@ -219,6 +220,21 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
 
     boolean mayHaveRequestsInTransit() {
         return !withRecords().stream().allMatch(primary -> primary.link().hasEndedAnswered());
+    }
+
+    /**
+     * Returns the failure that ends a session, with the key whose size may have caused it. Call it before {@link #close}.
+     *
+     * @throws OperatorNeededException if that key has failed too often
+     */
+    public RetryLaterException blameLargeWrite(RetryLaterException why) {
+        for (TargetNode primary : byNode.values()) {
+            RetryLaterException blamed = primary.blameLargeWrite(why);
+            if (!blamed.equals(why)) {
+                return blamed;
+            }
+        }
+        return why;
     }
 
     /** @throws RetryLaterException if a connection has failed, or a shard has another primary now */

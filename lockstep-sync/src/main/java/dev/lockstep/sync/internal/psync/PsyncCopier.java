@@ -37,6 +37,7 @@ public final class PsyncCopier implements SourceCopier {
     private final List<ShardCopy> all = new CopyOnWriteArrayList<>();
     private final ShardSupervisor supervisor;
     private volatile Custody custody = new Custody();
+    private volatile CheckBarrier barrier = new CheckBarrier();
     private volatile long formerSetbacks;
 
     public PsyncCopier(ServerAccess source, CopyContext context, CopyEvents events) {
@@ -86,6 +87,12 @@ public final class PsyncCopier implements SourceCopier {
                 .forEach((number, shard) ->
                         fresh.enter(number, shard.name(), numbers.slots().getOrDefault(number, new BitSet())));
         custody = fresh;
+        barrier = new CheckBarrier();
+        numbers.shards().forEach((number, shard) -> {
+            if (!source.isSharded() || !shard.slots().isEmpty()) {
+                barrier.expect(number, shard.name());
+            }
+        });
         context.libraries().expect(numbers.shards().keySet());
         numbers.shards().forEach(this::begin);
     }
@@ -101,9 +108,14 @@ public final class PsyncCopier implements SourceCopier {
         Spool spool = Spool.open(spools.resolve("shard-" + number), SpoolLimits.of(context.options().spoolBytes));
         ShardArrival arrival = new ShardArrival(spool, listener -> psync.of(shard.name(), spool, listener));
         ShardCopy copy = new ShardCopy(
-                number, shard.name(), source, arrival, context, events, source.isSharded() ? custody : null);
+                number, shard.name(), source, arrival, context, events, barrier, source.isSharded() ? custody : null);
         all.add(copy);
         copy.start();
+    }
+
+    /** Lets the barrier open although no shard waits at it, so that a later full copy depends on no other shard. */
+    void pollBarrier() {
+        barrier.poll();
     }
 
     /** Why the order between the shards' streams is not known any more; null if it is. */
@@ -125,6 +137,7 @@ public final class PsyncCopier implements SourceCopier {
         copy.release();
         all.remove(copy);
         custody.leave(copy.number());
+        barrier.leave(copy.number());
     }
 
     boolean has(Shard shard) {

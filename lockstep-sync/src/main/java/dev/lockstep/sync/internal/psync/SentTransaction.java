@@ -7,6 +7,8 @@ import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.SlotCheckpoint;
+import dev.lockstep.sync.internal.outlet.StuckKeys;
+import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.server.Reply;
 import io.netty.buffer.ByteBuf;
 import java.util.List;
@@ -43,6 +45,7 @@ final class SentTransaction implements Consumer<Reply> {
     private final KeysInDoubt doubts;
     private final Consumer<Ending> ended;
     private final int replies;
+    private Runnable whenAnswered = () -> {};
 
     // Confined to the event loop.
     private int received;
@@ -63,6 +66,19 @@ final class SentTransaction implements Consumer<Reply> {
             database = command.database();
         }
         this.replies = count + (database == 0 ? 0 : 1);
+    }
+
+    /** Notes at its node that it is large, if it is. A server counts the commands of a transaction together. */
+    void carryIfLarge(TargetNode primary) {
+        long bytes = 0;
+        TargetCommand largest = null;
+        for (TargetCommand command : transaction.commands()) {
+            bytes += command.bytes();
+            largest = largest == null || command.bytes() > largest.bytes() ? command : largest;
+        }
+        if (largest != null && bytes >= StuckKeys.LARGE_BYTES) {
+            whenAnswered = primary.carry(largest.firstKey(), bytes);
+        }
     }
 
     /** How many replies there will be. */
@@ -106,6 +122,7 @@ final class SentTransaction implements Consumer<Reply> {
         if (++received < replies) {
             return;
         }
+        whenAnswered.run();
         if (failure != null) {
             ended.accept(new Ending(transaction, failure, null));
         } else if (reply instanceof Reply.Many many) {

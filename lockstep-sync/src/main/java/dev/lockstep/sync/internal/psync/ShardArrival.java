@@ -137,10 +137,14 @@ final class ShardArrival implements SourceListener, AutoCloseable {
     /** @throws RetryLaterException if this generation has been replaced by another one */
     void check(Generation generation) throws RetryLaterException {
         checkStopped();
-        if (spool.current() != generation) {
+        if (!isCurrent(generation)) {
             throw new RetryLaterException(
                     snapshotTrouble.isEmpty() ? "the source began a new full copy" : snapshotTrouble);
         }
+    }
+
+    boolean isCurrent(Generation generation) {
+        return spool.current() == generation;
     }
 
     private void checkStopped() {

@@ -51,12 +51,16 @@ final class ShardCopy extends CopyThread {
     private final ShardProgress progress;
     private final SourceReader reader;
     private final KeysInDoubt doubts;
+    private final CheckBarrier barrier;
 
     /** Null if the source has no slots. */
     private final @Nullable Custody custody;
 
     /** Why the target is known to differ, until that has been written there. */
     private final AtomicReference<@Nullable String> diverged = new AtomicReference<>();
+
+    /** What the full copy waits for at the barrier; empty if it does not wait. */
+    private volatile String awaiting = "";
 
     private int divergences;
 
@@ -89,6 +93,7 @@ final class ShardCopy extends CopyThread {
             ShardArrival source,
             CopyContext context,
             CopyEvents events,
+            CheckBarrier barrier,
             @Nullable Custody custody) {
         super("lockstep-copy-" + shardNumber, "Source shard " + shardNumber);
         this.shardNumber = shardNumber;
@@ -96,6 +101,7 @@ final class ShardCopy extends CopyThread {
         this.access = access;
         this.source = source;
         this.context = context;
+        this.barrier = barrier;
         this.custody = custody;
         this.doubts = new KeysInDoubt(context.selection());
         this.progress = new ShardProgress(shard, context::now, events);
@@ -122,6 +128,10 @@ final class ShardCopy extends CopyThread {
         progress.sourceHasWritten(sourceOffset);
         return progress.now(sourceOffset, phase -> {
             String missing = source.whyNothingArrives(phase);
+            String waits = awaiting;
+            if (!waits.isEmpty()) {
+                return missing.isEmpty() ? waits : waits + "; " + missing;
+            }
             return missing.isEmpty() && isOfOtherHistory && phase == SyncProgress.Phase.LIVE
                     ? "the source has begun another history"
                     : missing;
@@ -177,6 +187,8 @@ final class ShardCopy extends CopyThread {
             }
             try {
                 resume(session, record, nodes);
+            } catch (RetryLaterException e) {
+                throw primaries.blameLargeWrite(e);
             } catch (DivergenceException e) {
                 diverged.compareAndSet(null, e.getMessage());
                 progress.phase(ShardRecord.Phase.DIVERGED);
@@ -240,7 +252,10 @@ final class ShardCopy extends CopyThread {
             if (takeover != null) {
                 takeover.checkSlotsStable();
             }
-            full.begin(stored, recordWriter, doubts);
+            check(session, generation, stored);
+            full.begin(recordWriter, doubts);
+        } else {
+            barrier.follows(shardNumber, () -> source.isStreaming() || source.isSpoolFull());
         }
         source.use(generation);
         if (gate != null) {
@@ -260,6 +275,18 @@ final class ShardCopy extends CopyThread {
             new StreamFollower(session, recordWriter, generation, gate, followerOwner).run(doubts);
         } catch (IOException e) {
             throw session.unreadable(generation, e);
+        }
+    }
+
+    /** Returns when the snapshot may replace the target's keys. */
+    private void check(CopySession session, Generation generation, @Nullable ShardRecord stored)
+            throws RetryLaterException, InterruptedException {
+        SnapshotChecks checks = new SnapshotChecks(session, generation, barrier);
+        checks.run(stored);
+        try {
+            checks.awaitOtherShards(why -> awaiting = why);
+        } finally {
+            awaiting = "";
         }
     }
 

@@ -42,14 +42,9 @@ final class ShardFullCopy {
         this.context = session.context();
     }
 
-    /**
-     * Checks that the snapshot may replace the target's keys, and records in the target that a new full copy has begun.
-     *
-     * @param stored null if the target has no record of the shard
-     */
-    void begin(@Nullable ShardRecord stored, ShardRecordWriter recordWriter, KeysInDoubt doubts)
-            throws RetryLaterException, InterruptedException {
-        new SnapshotChecks(session, generation).run(stored);
+    /** Records in the target that a new full copy has begun. The snapshot must have passed the {@link SnapshotChecks}. */
+    void begin(ShardRecordWriter recordWriter, KeysInDoubt doubts) throws RetryLaterException, InterruptedException {
+        context.wipe().runIfDue(session.primaries(), context);
         session.evictions().begin();
         StreamStart origin = generation.origin();
         ShardRecord begun = new ShardRecord(

@@ -52,6 +52,7 @@ final class ShardSupervisor {
                 if (lost != null) {
                     startOver(lost);
                 }
+                copier.pollBarrier();
                 joinNew();
                 retire();
             }

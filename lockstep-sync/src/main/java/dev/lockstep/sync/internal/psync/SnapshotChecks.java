@@ -17,7 +17,10 @@ import dev.lockstep.sync.internal.trouble.SourceLostDataException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
 import java.util.BitSet;
+import java.util.List;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Checks that a snapshot may replace the target's keys, before any of it is applied. Confined to one thread. */
@@ -25,11 +28,18 @@ final class SnapshotChecks {
 
     private static final Set<ShardRecord.Phase> AFTER_LIVE = Set.of(ShardRecord.Phase.LIVE, ShardRecord.Phase.BEHIND);
 
+    private static final long POLL_MILLIS = 20;
+
+    /** A shorter wait is usual, since no two snapshots begin at the same time. */
+    private static final long SILENT_NANOS = TimeUnit.SECONDS.toNanos(5);
+
     private final CopySession session;
     private final CopyContext context;
     private final Generation generation;
+    private final CheckBarrier barrier;
 
-    SnapshotChecks(CopySession session, Generation generation) {
+    SnapshotChecks(CopySession session, Generation generation, CheckBarrier barrier) {
+        this.barrier = barrier;
         this.session = session;
         this.context = session.context();
         this.generation = generation;
@@ -51,6 +61,29 @@ final class SnapshotChecks {
         if (stored != null) { // before a first copy, the preflight has looked at all shards
             checkNoConflicts();
         }
+        passBarrier();
+    }
+
+    private void passBarrier() {
+        barrier.checked(session.shardNumber(), () -> session.source().isCurrent(generation));
+    }
+
+    /**
+     * Waits until the other shards have been checked too.
+     *
+     * @param awaiting is told, again and again, what a long wait is for
+     */
+    void awaitOtherShards(Consumer<String> awaiting) throws RetryLaterException, InterruptedException {
+        long since = context.now();
+        for (List<String> missing = barrier.poll(); !missing.isEmpty(); missing = barrier.poll()) {
+            session.check(generation);
+            if (context.now() - since > SILENT_NANOS) {
+                awaiting.accept("the full copy begins when all source shards have been checked; it waits for "
+                        + String.join(", ", missing));
+            }
+            Thread.sleep(POLL_MILLIS);
+        }
+        session.check(generation);
     }
 
     /** Returns whether the user has accepted a loss, however large. */
@@ -125,6 +158,7 @@ final class SnapshotChecks {
             session.source().abandon(generation, "the source was empty");
             throw new RetryLaterException("the source was empty, and has keys now, which are asked for");
         }
+        passBarrier(); // it may stay empty, and has no value to refuse
         session.progress().sourceIsEmpty();
         throw RetryLaterException.emptySource();
     }

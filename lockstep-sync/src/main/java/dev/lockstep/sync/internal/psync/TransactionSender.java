@@ -114,6 +114,7 @@ final class TransactionSender {
         int replies = 0;
         for (SentTransaction each : sent) {
             each.writeTo(out, primaries.own(), field, copyId);
+            each.carryIfLarge(primary);
             replies += each.replies();
         }
         inFlight.put(primary, sent.size());

@@ -163,10 +163,10 @@ final class ValueCommands {
     }
 
     OperatorNeededException tooLarge(String why) {
-        return new OperatorNeededException(
-                value.type() + " needs a payload of more than the " + longest
-                        + " bytes that the target takes, and " + why
-                        + ". Raise proto-max-bulk-len at the target and grant +config|get there, or leave the key out with --exclude.");
+        return new OperatorNeededException(value.type() + " needs a payload of more than the " + longest
+                + " bytes that the target takes, and " + why
+                + ". Raise proto-max-bulk-len and client-query-buffer-limit at the target and grant +config|get there, or"
+                + " leave the key out with --exclude.");
     }
 
     private static byte[] id(long millis, long sequence) {

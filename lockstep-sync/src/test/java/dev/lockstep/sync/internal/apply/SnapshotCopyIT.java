@@ -7,6 +7,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.outlet.SlotRouting;
+import dev.lockstep.sync.internal.outlet.StuckKeys;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.Throttle;
 import dev.lockstep.sync.internal.rdb.FileSnapshot;
@@ -49,8 +50,13 @@ class SnapshotCopyIT {
         try (LocalDeployment source =
                         LocalRedis.standalone().config("rdbcompression", "no").start();
                 LocalDeployment target = LocalRedis.standalone().start();
-                TargetNode outlet =
-                        new TargetNode(Received.at(target.primary()), 1 << 20, System::nanoTime, TIMEOUT, UNLIMITED)) {
+                TargetNode outlet = new TargetNode(
+                        Received.at(target.primary()),
+                        1 << 20,
+                        System::nanoTime,
+                        TIMEOUT,
+                        UNLIMITED,
+                        new StuckKeys())) {
             source.primary().command("SETRANGE", "large", String.valueOf(2 * RdbSplitter.USUAL_WINDOW), "end");
             source.primary().command("EVAL", "for i = 1, " + SMALL_KEYS + " do redis.call('SET', i, i) end", "0");
             source.primary().command("SAVE");

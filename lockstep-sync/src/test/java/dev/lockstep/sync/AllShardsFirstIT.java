@@ -1,0 +1,62 @@
+package dev.lockstep.sync;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** No shard begins its full copy before all have been checked. */
+@Tag("long")
+class AllShardsFirstIT {
+
+    private static final Duration BOUND = Duration.ofSeconds(60);
+
+    @TempDir
+    Path spool;
+
+    @Test
+    void neitherAWipeNorAKeyPrecedesTheLastSnapshot() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.cluster().replicas(0).start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            Copies.fill(source, "new:", 100, 1);
+            Copies.fill(target, "old:", 100, 1);
+            target.primary().command("ACL", "SETUSER", "default", "-client|kill"); // the wipe must spare all permits
+            LocalServer slow = source.primary(0);
+            slow.command("CONFIG", "SET", "repl-diskless-sync", "yes");
+            slow.command("CONFIG", "SET", "repl-diskless-sync-delay", "1000");
+            try (Sync sync =
+                    Copies.slow(source, target, spool).existing(Existing.WIPE).start()) {
+                Copies.awaitTrouble(sync, BOUND, "when all source shards have been checked; it waits for ");
+                assertThat(Copies.count(target, "old:")).isEqualTo(100);
+                assertThat(Copies.count(target, "new:")).isZero();
+
+                slow.command("CONFIG", "SET", "repl-diskless-sync-delay", "0");
+                Copies.awaitInStep(sync, BOUND);
+                assertThat(Copies.count(target, "old:")).isZero();
+                assertThat(Copies.count(target, "new:")).isEqualTo(100);
+                assertThat(target.primary().calls("flushall")).isEqualTo(1);
+            }
+        }
+    }
+
+    @Test
+    void anEmptyShardThatWaitsForKeysHoldsUpNoOther() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.cluster().replicas(0).start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            Copies.fill(source, "{a}", 100, 1);
+            Copies.fill(target, "{b}", 100, 1);
+            try (Sync sync = Copies.slow(source, target, spool).start()) {
+                Copies.awaitTrouble(sync, BOUND, "the source holds no key");
+                await().atMost(BOUND).until(() -> Copies.count(target, "{a}") == 100);
+                assertThat(Copies.count(target, "{b}")).isEqualTo(100);
+            }
+        }
+    }
+}
