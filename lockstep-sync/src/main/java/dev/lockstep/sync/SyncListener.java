@@ -39,6 +39,13 @@ public interface SyncListener {
      */
     default void keyByKey(String how) {}
 
+    /**
+     * A copy key by key lags for a key that is too large for how often it changes. Called once for each such key, and for at most 20.
+     *
+     * @param warning names the key, what a read of it costs the source, and the lag; also logged as a warning
+     */
+    default void hotKey(String warning) {}
+
     /** A shard's copy is stalled, for a reason that may pass. Called again only for another reason. */
     default void hindered(String shard, String why) {}
 

@@ -119,7 +119,7 @@ class KeywiseLimitsIT {
     }
 
     /** Runs these commands every 20 ms until it is closed. */
-    private static AutoCloseable repeating(LocalDeployment at, String... commands) {
+    static AutoCloseable repeating(LocalDeployment at, String... commands) {
         ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor();
         var runs = thread.scheduleWithFixedDelay(() -> run(at, commands), 0, 20, TimeUnit.MILLISECONDS);
         return () -> {

@@ -35,6 +35,11 @@ public final class CopyEvents {
         }
     }
 
+    public void hotKey(String warning) {
+        LOG.warn("{}", warning);
+        send(listener -> listener.hotKey(warning));
+    }
+
     public void keyByKey(String how) {
         LOG.warn("{}", how);
         send(listener -> listener.keyByKey(how));

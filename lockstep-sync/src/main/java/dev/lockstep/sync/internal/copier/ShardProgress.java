@@ -116,10 +116,15 @@ public final class ShardProgress {
         }
     }
 
-    /** As {@link #stream}, for a copy key by key, whose offsets count the bytes of the names of changed keys. */
-    public synchronized void marks(long done, long all, long waitedMillis) {
-        reportedTrouble = phase == SyncProgress.Phase.LIVE ? "" : reportedTrouble;
-        advance(done, all, waitedMillis * MILLI, clock.getAsLong());
+    /** A copy key by key follows the source, so the listener hears of the next trouble even if it is the last one again. */
+    public synchronized void advanced() {
+        reportedTrouble = "";
+    }
+
+    /** As {@link #now()}, for a copy key by key, whose offsets count the bytes of the names of changed keys. */
+    public synchronized SyncProgress.Lane keyByKey(long done, long all, long waitedMillis) {
+        return new SyncProgress.Lane(
+                shard, phase, snapshotBytes, snapshotTotal, keys, done, all, units, waitedMillis, trouble);
     }
 
     private void advance(long held, long end, long lagNanos, long now) {

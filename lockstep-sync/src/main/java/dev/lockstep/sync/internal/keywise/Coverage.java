@@ -4,7 +4,6 @@ import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.keywise.CommandCounts.Unreported;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
-import dev.lockstep.sync.internal.server.ChangeFeed;
 import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
@@ -64,13 +63,7 @@ final class Coverage implements AutoCloseable {
         this.trust =
                 kind == ChangeDetection.Kind.NONE ? Trust.NONE : detection.certain() ? Trust.TRUSTED : Trust.UNPROVEN;
         for (NodeAddress node : kind == ChangeDetection.Kind.NONE ? List.<NodeAddress>of() : source.addresses()) {
-            feeds.add(new NodeFeeds(
-                    listener -> kind == ChangeDetection.Kind.TRACKING
-                            ? ChangeFeed.tracking(setup.source(), node, listener)
-                            : ChangeFeed.events(setup.source(), node, listener),
-                    marks,
-                    flushes,
-                    selection));
+            feeds.add(new NodeFeeds(listener -> kind.open(setup.source(), node, listener), marks, flushes, selection));
         }
     }
 
@@ -150,6 +143,13 @@ final class Coverage implements AutoCloseable {
         for (NodeFeeds node : feeds) {
             node.awaitFence();
         }
+    }
+
+    /** Tells other threads how the copy learns of changes. */
+    void report(KeywiseProgress progress) {
+        progress.detects(
+                areFeedsTrusted() ? kind : ChangeDetection.Kind.NONE,
+                provablySeesAllChanges() && silentKeys.isComplete());
     }
 
     /** Whether the feeds are taken to report each change that their kind can report. */

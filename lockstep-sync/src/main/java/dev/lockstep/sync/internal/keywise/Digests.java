@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.SipHash;
+import dev.lockstep.sync.internal.source.DumpCost;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
@@ -12,11 +13,20 @@ import org.jspecify.annotations.Nullable;
 final class Digests {
 
     /* Open addressing with linear probing. An entry has the hash of the name, the hash of name and payload, and the expiry time.
-     * The low bits of the second hash are those of the payload's length. */
+     * The low bits of the second hash are those of the payload's length, and the next one says whether the payload is large. */
 
     private static final int WIDTH = 3;
     private static final int FIRST_ENTRIES = 1 << 10;
     private static final long LENGTH_BITS = 0xffff;
+    private static final long LARGE_BIT = LENGTH_BITS + 1;
+
+    /** What was last written for a key. */
+    enum Last {
+        NOTHING,
+        /** Or unknown, because the table has been full. */
+        SMALL,
+        LARGE
+    }
 
     /** How a value differs from the one that was last written. */
     enum Change {
@@ -50,7 +60,9 @@ final class Digests {
      */
     Change put(DatabaseKey key, byte[] payload, long expireAt, long toleranceMillis) {
         long name = hash(key, null);
-        long value = (hash(key, payload) & ~LENGTH_BITS) | (payload.length & LENGTH_BITS);
+        long value = (hash(key, payload) & ~LENGTH_BITS & ~LARGE_BIT)
+                | (payload.length & LENGTH_BITS)
+                | (payload.length >= DumpCost.LARGE_BYTES ? LARGE_BIT : 0);
         int at = find(name);
         Change change;
         if (table[at] == 0) {
@@ -72,6 +84,14 @@ final class Digests {
         table[at + 1] = value;
         table[at + 2] = expireAt;
         return change;
+    }
+
+    Last last(DatabaseKey key) {
+        int at = find(hash(key, null));
+        if (table[at] == 0) {
+            return complete ? Last.NOTHING : Last.SMALL;
+        }
+        return (table[at + 1] & LARGE_BIT) == 0 ? Last.SMALL : Last.LARGE;
     }
 
     /** Forgets a key that is about to be deleted. Returns whether it had a value without an expiry time. */

@@ -18,6 +18,9 @@ final class InStepRequests {
      * deletes that key, so the request waits for one more. It ignores later flushes, which hide nothing that it waits for and could
      * delay it for ever. */
 
+    /** A request for which large keys do not rest. */
+    static final class Urgent extends CompletableFuture<Void> {}
+
     private static final class Waiting {
         long round;
         boolean coversFlush;
@@ -53,9 +56,9 @@ final class InStepRequests {
         return begun.isEmpty();
     }
 
-    /** The number of the latest mark that somebody waits for. */
-    long urgent() {
-        return begun.values().stream().mapToLong(waiting -> waiting.mark).max().orElse(-1);
+    /** Whether an {@link Urgent} request is open, also one that has not begun. */
+    boolean isUrgent() {
+        return requests.stream().anyMatch(request -> request instanceof Urgent && !request.isDone());
     }
 
     /** Completes the requests that are fulfilled. Call it only when the key of each mark that was taken has been copied. */

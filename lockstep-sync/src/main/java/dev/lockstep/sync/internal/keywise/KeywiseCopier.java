@@ -50,7 +50,13 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
      * @param heapBytes the size of the heap; the marks, the digests and single values may each take a share
      */
     record Setup(
-            ServerAccess source, CopyContext context, Throttle throttle, long heapBytes, KeywiseProgress progress) {}
+            ServerAccess source,
+            CopyContext context,
+            Throttle throttle,
+            long heapBytes,
+            KeywiseProgress progress,
+            DumpBudget budget,
+            HotKeys hotKeys) {}
 
     private final Setup setup;
     private final Consumer<ChangeDetection> announce;
@@ -69,22 +75,39 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
             ServerAccess source, CopyContext context, CopyEvents events, Consumer<ChangeDetection> announce) {
         super("lockstep-copy-keywise", "The source");
         long heapBytes = Runtime.getRuntime().maxMemory();
+        this.marks = new Marks(Math.min(MOST_MARK_BYTES, heapBytes / 8), context::now);
         this.setup = new Setup(
                 source,
                 context,
                 context.options().newThrottle(context::now),
                 heapBytes,
-                new KeywiseProgress(source, context::now, events));
+                new KeywiseProgress(source, marks, context::now, events),
+                new DumpBudget(),
+                new HotKeys());
         this.announce = announce;
-        this.marks = new Marks(Math.min(MOST_MARK_BYTES, heapBytes / 8), context::now);
     }
 
     /**
      * Completes, on the copy's thread, when the target holds all that was written to the source before this call. It survives retries, has
      * no time limit, and fails if the copy ends. Thread-safe.
+     *
+     * <p>It is for a caller who has paused or stopped the source's writes: until it completes or is cancelled, large keys do not rest.
      */
     public CompletableFuture<Void> whenInStep() {
-        CompletableFuture<Void> request = new CompletableFuture<>();
+        return ask(new InStepRequests.Urgent());
+    }
+
+    /** How the copy learns of changes: NONE also while it does not trust its feeds, and null before it has connected. Thread-safe. */
+    public ChangeDetection.@Nullable Kind changeDetection() {
+        return setup.progress().detection();
+    }
+
+    /** Whether {@link #whenInStep} needs no round over all keys, unless something fails. Thread-safe. */
+    public boolean seesAllChanges() {
+        return setup.progress().seesAllChanges();
+    }
+
+    private CompletableFuture<Void> ask(CompletableFuture<Void> request) {
         requests.add(request);
         marks.wake();
         RuntimeException why = endedWith;
@@ -95,9 +118,9 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     }
 
     /**
-     * Tests {@link #whenInStep} for a caller who gives up after this bound. A round may take longer than any bound, so the next caller
-     * takes over a request that was given up. If that request was completed between the two calls, the answer may be stale, and only a
-     * caller who polls gets it.
+     * As {@link #whenInStep}, but large keys rest, and the caller gives up after this bound. A round may take longer than any bound, so
+     * the next caller takes over a request that was given up. If that request was completed between the two calls, the answer may be
+     * stale, and only a caller who polls gets it.
      */
     @Override
     public synchronized BooleanSupplier inStep(Duration bound) {
@@ -108,7 +131,8 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
         Optional<Waiter> abandoned =
                 waiters.stream().filter(each -> each.hasGivenUp(now)).findFirst();
         abandoned.ifPresent(waiters::remove);
-        Waiter own = new Waiter(abandoned.map(Waiter::answer).orElseGet(this::whenInStep), now + bound.toNanos());
+        Waiter own = new Waiter(
+                abandoned.map(Waiter::answer).orElseGet(() -> ask(new CompletableFuture<>())), now + bound.toNanos());
         waiters.add(own);
         return () -> isAnswered(own);
     }
@@ -128,7 +152,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
             connectAndCopy();
         } catch (RetryLaterException | DivergenceException e) {
             if (!isStopped()) {
-                setup.progress().phase(ShardRecord.Phase.DIVERGED);
+                setup.progress().phase(ShardRecord.Phase.DIVERGED, null);
             }
             throw new RetryLaterException(String.valueOf(e.getMessage()));
         }
@@ -179,7 +203,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
 
     @Override
     public List<SyncProgress.Lane> progress() {
-        return shards().stream().map(ShardProgress::now).toList();
+        return setup.progress().lanes();
     }
 
     @Override

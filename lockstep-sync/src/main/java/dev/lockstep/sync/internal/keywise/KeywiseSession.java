@@ -1,7 +1,6 @@
 package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.apply.ValueWriter;
-import dev.lockstep.sync.internal.copier.ShardProgress;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyNotes;
@@ -11,15 +10,13 @@ import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import java.util.Comparator;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
 /** One session of a copy key by key: from connecting to both sides to the next failure. Confined to one thread. */
@@ -35,8 +32,8 @@ final class KeywiseSession implements AutoCloseable {
     /** After a small batch the session waits so long for more marks, which spares the source round trips and repeated reads. */
     private static final long GATHER_MILLIS = 5;
 
-    /** A round that only checks the feeds reads so many keys in a step, and takes ten steps a second. */
-    private static final int AUDIT_BATCH = 100;
+    /** A round that only checks the feeds reads a key in this time. */
+    private static final long AUDIT_KEY = SECOND / 1_000;
 
     private static final long AUDIT_STEP = SECOND / 10;
 
@@ -52,6 +49,7 @@ final class KeywiseSession implements AutoCloseable {
     private final ValueReader reader;
     private final ValueWriter writer;
     private final KeyCopier copier;
+    private final MarkedKeysCopy markedKeys;
     private final SourceKeyChecks keyChecks;
     private final KeywiseRecords records;
     private final Coverage coverage;
@@ -85,11 +83,15 @@ final class KeywiseSession implements AutoCloseable {
         this.marks = marks;
         this.store = new TargetStore(target);
         this.evictions = new Evictions(target, new CopyNotes(store, KeywiseRecords.SHARD_NUMBER));
-        this.pace = new ReadPace(setup.throttle());
+        this.pace = new ReadPace(
+                setup.throttle(),
+                context.options().keysPerSecond > 0 || context.options().bytesPerSecond > 0,
+                source.distance().max(target.distance()));
         this.reader = new ValueReader(source);
-        SilentlyChangingKeys silentKeys = new SilentlyChangingKeys(setup.heapBytes() / 32);
+        SilentlyChangingKeys silentKeys = new SilentlyChangingKeys(setup.heapBytes() / 32, context.newHash());
         this.writer = new ValueWriter(target, context);
-        this.copier = new KeyCopier(reader, writer, setup, marks, silentKeys, pace);
+        this.copier = new KeyCopier(reader, writer, setup, silentKeys, pace);
+        this.markedKeys = new MarkedKeysCopy(source, copier, setup, marks, databases);
         this.keyChecks = new SourceKeyChecks(source, reader, target, store, setup);
         this.records = new KeywiseRecords(target, store, context);
         this.coverage = new Coverage(source, detection, setup, marks, silentKeys, plan, databases);
@@ -141,8 +143,17 @@ final class KeywiseSession implements AutoCloseable {
         }
         coverage.repairFeeds();
         beginRequests();
-        int marked = copyMarkedKeys();
-        boolean stepped = advanceRound();
+        boolean urgent = inStepRequests.isUrgent();
+        // The round's share is set aside first, or keys that change all the time would leave it none.
+        BiPredicate<DatabaseKey, Long> roundMayRead = urgent ? (key, bytes) -> true : markedKeys.allowance();
+        List<DatabaseKey> rested =
+                round == null || (urgent && isAuditOnly()) ? List.of() : round.takeRested(roundMayRead);
+        int marked = markedKeys.copy(pace.batch(), urgent);
+        markedKeys.copyRested(pace.batch());
+        if (!rested.isEmpty()) {
+            follow(urgent ? copier.copy(rested, false, KeyCopier.Large.READ) : markedKeys.copyAndPay(rested, false));
+        }
+        boolean stepped = advanceRound(urgent);
         report();
         inStepRequests.complete();
         boolean full = marked >= pace.batch();
@@ -170,43 +181,22 @@ final class KeywiseSession implements AutoCloseable {
                 plan.request();
             }
             inStepRequests.begin(fresh);
+            inStepRequests.complete(); // so that they do not wait for marks that are set from here on
         }
     }
 
-    /** Returns how many marks it took. */
-    private int copyMarkedKeys() throws RetryLaterException, InterruptedException {
-        List<Marks.Mark> taken = marks.take(pace.batch(), inStepRequests.urgent());
-        if (taken.isEmpty()) {
-            return 0;
-        }
-        if (taken.stream().anyMatch(mark -> mark.key().database() == Marks.ANY_DATABASE)) {
-            source.databases().values().forEach(databases::addAll); // the change may have been a database's first
-        }
-        Map<DatabaseKey, Marks.Mark> keys = new LinkedHashMap<>();
-        for (Marks.Mark mark : taken) {
-            int reported = mark.key().database();
-            for (int database : reported == Marks.ANY_DATABASE ? databases : Set.of(reported)) {
-                keys.merge(
-                        new DatabaseKey(database, mark.key().name()),
-                        mark,
-                        (one, other) -> one.number() < other.number() ? one : other);
-            }
-        }
-        List<DatabaseKey> chosen = keys.keySet().stream()
-                .filter(context.selection().atSource()::copies)
-                .sorted(Comparator.comparingInt(DatabaseKey::database))
-                .toList();
-        copier.copy(chosen, true).unread().forEach(key -> marks.postpone(key, keys.get(key)));
-        return taken.size();
-    }
-
-    /** Takes a step of the round that is due. Returns whether the next one should follow at once. */
-    private boolean advanceRound() throws RetryLaterException, InterruptedException {
+    /**
+     * Takes a step of the round that is due. Returns whether the next one should follow at once.
+     *
+     * @param urgent whether a caller waits who has stopped the source's writes
+     */
+    private boolean advanceRound(boolean urgent) throws RetryLaterException, InterruptedException {
         long now = context.now();
         if (round != null && !roundWasRequested && plan.hasOpenRequest()) {
             round = null; // only a round that begins after a request fulfils it
         }
         if (round == null
+                && (!urgent || plan.hasOpenRequest())
                 && plan.isDue(
                         now,
                         coverage.areFeedsTrusted()
@@ -215,23 +205,39 @@ final class KeywiseSession implements AutoCloseable {
             beginRound();
         }
         Round current = round;
-        boolean slow = !roundWasRequested && coverage.seesAllChanges();
-        if (current == null || (slow && now - steppedAt < AUDIT_STEP)) {
+        boolean slow = isAuditOnly();
+        if (current == null || (slow && (urgent || now - steppedAt < AUDIT_STEP))) {
             return false;
         }
+        long most = slow ? Math.min(pace.batch(), Math.min(SECOND, now - steppedAt) / AUDIT_KEY) : pace.batch();
         steppedAt = now;
-        List<DatabaseKey> keys = current.next(slow ? Math.min(pace.batch(), AUDIT_BATCH) : pace.batch());
+        List<DatabaseKey> keys = current.next((int) most);
         keys.forEach(key -> databases.add(key.database()));
-        KeyCopier.Outcome outcome = copier.copy(keys, false);
-        outcome.unread().forEach(key -> marks.postpone(key, null));
-        audit(outcome.changed());
+        KeyCopier.Outcome outcome =
+                copier.copy(keys, false, live && !urgent ? KeyCopier.Large.REST : KeyCopier.Large.READ);
+        if (roundAudits || coverage.areFeedsTrusted()) {
+            current.rest(outcome.resting());
+        } else { // all other keys lag by a round, so it must not wait for these
+            outcome.resting().forEach((key, bytes) -> marks.restSuspected(key, bytes, lastRoundBeganAt));
+        }
+        follow(outcome);
         if (current.isDone()) {
             // The round misses a key that is renamed or flushed meanwhile, so callers must wait for that too.
             coverage.fence();
             pollSource();
             endRound(current.metAllKeys(coverage.areFeedsTrusted()));
         }
-        return !slow;
+        return !slow && !current.waitsForRest();
+    }
+
+    private boolean isAuditOnly() {
+        return !roundWasRequested && coverage.seesAllChanges();
+    }
+
+    /** Acts on what a read for the round has found. */
+    private void follow(KeyCopier.Outcome outcome) throws RetryLaterException, InterruptedException {
+        outcome.unread().forEach(key -> marks.postpone(key, null));
+        audit(outcome.changed());
     }
 
     private void beginRound() throws RetryLaterException, InterruptedException {
@@ -281,11 +287,13 @@ final class KeywiseSession implements AutoCloseable {
 
     private void report() {
         ShardRecord.Phase behind = wasLiveBefore || live ? ShardRecord.Phase.CATCH_UP : ShardRecord.Phase.COPY;
-        setup.progress().phase(plan.isCaughtUp() ? ShardRecord.Phase.LIVE : behind);
-        Marks.Backlog backlog = marks.backlog();
-        long lag = coverage.areFeedsTrusted() ? backlog.nanos() : context.now() - lastRoundBeganAt;
-        for (ShardProgress shard : setup.progress().all()) {
-            shard.marks(backlog.total() - backlog.waiting(), backlog.total(), TimeUnit.NANOSECONDS.toMillis(lag));
+        coverage.report(setup.progress());
+        setup.progress()
+                .phase(
+                        plan.isCaughtUp() ? ShardRecord.Phase.LIVE : behind,
+                        coverage.areFeedsTrusted() ? null : lastRoundBeganAt);
+        if (plan.isCaughtUp()) {
+            marks.caughtUp();
         }
     }
 

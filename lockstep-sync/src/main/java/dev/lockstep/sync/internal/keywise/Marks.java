@@ -1,16 +1,13 @@
 package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.HashMap;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiPredicate;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -28,23 +25,57 @@ final class Marks {
     private static final int OVERHEAD = 200;
 
     private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
-    private static final int LARGE_BYTES = 64 << 10;
-
-    /** So one key costs the source at most 10 MB a second, however often it changes. */
-    private static final long DELAY_NANOS_PER_BYTE = 100;
 
     /**
      * @param number counts the marks in the order in which they were set
      * @param since when it was set
+     * @param suspected true if the key may have changed, false if it is known to have
      */
-    record Mark(DatabaseKey key, long number, long since) {}
+    record Mark(DatabaseKey key, long number, long since, boolean suspected) {
+
+        /** One mark for both, at the earlier place. */
+        Mark and(Mark other) {
+            return new Mark(
+                    key,
+                    Math.min(number, other.number),
+                    since - other.since < 0 ? since : other.since,
+                    suspected && other.suspected);
+        }
+
+        Mark of(DatabaseKey other) {
+            return new Mark(other, number, since, suspected);
+        }
+
+        Mark confirmed() {
+            return new Mark(key, number, since, false);
+        }
+    }
 
     /**
-     * @param total the length of the names of all marks so far
-     * @param waiting the length of the names that wait
-     * @param nanos for how long the oldest has waited
+     * @param total the length of the names of all changed keys so far
+     * @param waiting the length of the names of those that the target still lacks
+     * @param nanos for how long the oldest mark has waited
      */
     record Backlog(long total, long waiting, long nanos) {}
+
+    private record Resting(Mark mark, long bytes) {}
+
+    /** Marks that wait no more, although the target lacks their keys. */
+    private static final class Unfinished {
+        long bytes;
+
+        @Nullable
+        Long since;
+
+        void add(Mark mark) {
+            add(weight(mark), mark.since());
+        }
+
+        void add(long moreBytes, @Nullable Long otherSince) {
+            bytes += moreBytes;
+            since = since == null || (otherSince != null && otherSince - since < 0) ? otherSince : since;
+        }
+    }
 
     private final long mostBytes;
     private final LongSupplier clock;
@@ -53,7 +84,12 @@ final class Marks {
     /** Keys that no node served, because their slots are moving. */
     private final Map<DatabaseKey, Mark> postponed = new LinkedHashMap<>();
 
-    private final Map<ByteBuffer, Long> delayedUntil = new HashMap<>();
+    /** Large keys, in the order in which they get their turn. */
+    private final Map<DatabaseKey, Resting> resting = new LinkedHashMap<>();
+
+    private Unfinished taken = new Unfinished();
+    private Unfinished dropped = new Unfinished();
+    private long heapBytes;
     private long postponedAt;
     private long latest;
     private long totalBytes;
@@ -68,9 +104,20 @@ final class Marks {
     }
 
     synchronized void add(DatabaseKey key) {
-        if (!waiting.containsKey(key)) {
-            totalBytes += weight(key);
-            put(waiting, new Mark(key, ++latest, clock.getAsLong()));
+        add(key, false);
+    }
+
+    /** Marks a key that may have changed. */
+    synchronized void suspect(DatabaseKey key) {
+        add(key, true);
+    }
+
+    private void add(DatabaseKey key, boolean suspected) {
+        Mark before = waiting.get(key);
+        if (before == null || (before.suspected() && !suspected)) {
+            Mark mark = before == null ? new Mark(key, ++latest, clock.getAsLong(), suspected) : before.confirmed();
+            totalBytes += weight(mark);
+            account(waiting.put(key, mark), mark);
             wake();
         }
     }
@@ -82,38 +129,59 @@ final class Marks {
      */
     synchronized void postpone(DatabaseKey key, @Nullable Mark original) {
         postponedAt = clock.getAsLong();
-        Mark mark = original == null
-                ? new Mark(key, ++latest, postponedAt)
-                : new Mark(key, original.number(), original.since());
+        Mark mark = original == null ? new Mark(key, ++latest, postponedAt, false) : original.of(key);
         Mark before = postponed.get(key);
-        if (before == null) {
-            totalBytes += original == null ? weight(key) : 0;
-            put(postponed, mark);
-        } else if (mark.number() < before.number()) {
-            postponed.put(key, mark);
-        }
+        totalBytes += original == null && before == null ? weight(mark) : 0;
+        account(before, postponed.merge(key, mark, Mark::and));
     }
 
-    private void put(Map<DatabaseKey, Mark> into, Mark mark) {
-        into.put(mark.key(), mark);
-        waitingBytes += weight(mark.key());
-        if (waitingBytes + (long) OVERHEAD * (waiting.size() + postponed.size()) > mostBytes) {
+    /** Keeps the mark of a large key, which was taken, for {@link #takeRested}. */
+    synchronized void rest(Mark mark, long bytes) {
+        Resting before = resting.get(mark.key());
+        Mark kept = before == null ? mark : before.mark().and(mark);
+        resting.put(mark.key(), new Resting(kept, bytes));
+        account(before == null ? null : before.mark(), kept);
+    }
+
+    /** As {@link #rest}, for a large key that has no mark and may have changed at any time from {@code since} on. */
+    synchronized void restSuspected(DatabaseKey key, long bytes, long since) {
+        rest(new Mark(key, ++latest, since, true), bytes);
+    }
+
+    private void account(@Nullable Mark removed, @Nullable Mark added) {
+        waitingBytes += weight(added) - weight(removed);
+        heapBytes += heap(added) - heap(removed);
+        if (heapBytes > mostBytes) {
             dropAll();
         }
     }
 
-    /** At least 1, since the empty name is a key too. */
-    private static int weight(DatabaseKey key) {
-        return key.name().remaining() + 1;
+    /** At least 1 for a changed key, since the empty name is a key too. */
+    private static int weight(@Nullable Mark mark) {
+        return mark == null || mark.suspected() ? 0 : mark.key().name().remaining() + 1;
+    }
+
+    private static int heap(@Nullable Mark mark) {
+        return mark == null ? 0 : OVERHEAD + mark.key().name().remaining();
     }
 
     /** Drops all marks, and notes a gap. The round that follows reads the keys that were marked too. */
     synchronized void dropAll() {
+        Stream.concat(waiting.values().stream(), setAside()).forEach(dropped::add);
+        dropped.add(taken.bytes, taken.since);
+        finish();
         waiting.clear();
         postponed.clear();
+        resting.clear();
         waitingBytes = 0;
+        heapBytes = 0;
         gap = true;
         wake();
+    }
+
+    /** A round has ended since the latest gap that was taken, so the dropped marks leave the backlog. */
+    synchronized void caughtUp() {
+        dropped = gap ? dropped : new Unfinished();
     }
 
     /** Whether marks were dropped since the last call. The caller must request a round then. */
@@ -123,47 +191,55 @@ final class Marks {
         return was;
     }
 
+    /** Removes and returns the oldest marks that do not rest. They stay in the backlog until {@link #finish}. */
+    synchronized List<Mark> take(int most) {
+        List<Mark> some = new ArrayList<>();
+        if (clock.getAsLong() - postponedAt >= RETRY_NANOS) {
+            take(postponed, (most + 1) / 2, some);
+        }
+        take(waiting, most, some);
+        return some;
+    }
+
+    private void take(Map<DatabaseKey, Mark> from, int most, List<Mark> into) {
+        for (Iterator<Mark> each = from.values().iterator(); each.hasNext() && into.size() < most; ) {
+            into.add(taken(each.next()));
+            each.remove();
+        }
+    }
+
     /**
-     * Removes and returns the oldest marks that are due.
+     * As {@link #take}, for the marks that rest.
      *
-     * @param urgent the marks up to this number are due even if {@link #delayNextRead} was called
+     * @param admits whether a key of this size may be read
      */
-    synchronized List<Mark> take(int most, long urgent) {
-        long now = clock.getAsLong();
-        delayedUntil.values().removeIf(until -> until - now <= 0);
-        List<Mark> taken = new ArrayList<>();
-        if (now - postponedAt >= RETRY_NANOS) {
-            take(postponed, (most + 1) / 2, urgent, taken);
-        }
-        take(waiting, most, urgent, taken);
-        return taken;
-    }
-
-    private void take(Map<DatabaseKey, Mark> from, int most, long urgent, List<Mark> taken) {
-        for (Iterator<Mark> each = from.values().iterator(); each.hasNext() && taken.size() < most; ) {
-            Mark mark = each.next();
-            if (mark.number() <= urgent || !delayedUntil.containsKey(mark.key().name())) {
+    synchronized List<Mark> takeRested(int most, BiPredicate<DatabaseKey, Long> admits) {
+        List<Mark> some = new ArrayList<>();
+        for (Iterator<Resting> each = resting.values().iterator(); each.hasNext() && some.size() < most; ) {
+            Resting next = each.next();
+            if (admits.test(next.mark().key(), next.bytes())) {
                 each.remove();
-                waitingBytes -= weight(mark.key());
-                taken.add(mark);
+                some.add(taken(next.mark()));
             }
         }
+        return some;
     }
 
-    /** Notes that a value of this size was read. If it is large, its next mark waits in proportion. */
-    void delayNextRead(DatabaseKey key, int bytes) {
-        if (bytes >= LARGE_BYTES) {
-            synchronized (this) {
-                long now = clock.getAsLong();
-                delayedUntil.values().removeIf(until -> until - now <= 0);
-                delayedUntil.put(key.name(), now + bytes * DELAY_NANOS_PER_BYTE);
-            }
-        }
+    private Mark taken(Mark mark) {
+        account(mark, null);
+        taken.add(mark);
+        return mark;
+    }
+
+    /** The key of each mark that was taken has been copied, or its mark has been given back. */
+    synchronized void finish() {
+        taken = new Unfinished();
     }
 
     synchronized boolean has(DatabaseKey key) {
         return waiting.containsKey(key)
                 || postponed.containsKey(key)
+                || resting.containsKey(key)
                 || waiting.containsKey(new DatabaseKey(ANY_DATABASE, key.name()));
     }
 
@@ -174,19 +250,27 @@ final class Marks {
 
     /** Whether the marks up to this number have all been taken, and none was dropped. */
     synchronized boolean areTaken(long number) {
-        return !gap && oldest().map(mark -> mark.number() > number).orElse(true);
+        return !gap && oldest().allMatch(mark -> mark.number() > number);
     }
 
-    private Optional<Mark> oldest() {
-        return Stream.concat(waiting.values().stream().limit(1), postponed.values().stream())
-                .min(Comparator.comparingLong(Mark::number));
+    /** Some marks, among which is the oldest. */
+    private Stream<Mark> oldest() {
+        return Stream.concat(waiting.values().stream().limit(1), setAside());
+    }
+
+    private Stream<Mark> setAside() {
+        return Stream.concat(
+                postponed.values().stream(), resting.values().stream().map(Resting::mark));
     }
 
     synchronized Backlog backlog() {
-        return new Backlog(
-                totalBytes,
-                waitingBytes,
-                oldest().map(mark -> clock.getAsLong() - mark.since()).orElse(0L));
+        long now = clock.getAsLong();
+        long nanos = Stream.concat(oldest().map(Mark::since), Stream.of(taken.since, dropped.since))
+                .mapToLong(since -> since == null ? 0 : now - since)
+                .max()
+                .orElse(0);
+        // A mark that is given back counts twice for a moment, and one of any database once for each.
+        return new Backlog(totalBytes, Math.min(totalBytes, waitingBytes + taken.bytes + dropped.bytes), nanos);
     }
 
     /** Waits for a new mark or {@link #wake}, unless one came since the last call. */

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.outlet.Throttle;
+import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.server.RateLimiter;
 import java.util.concurrent.TimeUnit;
 
@@ -11,15 +12,19 @@ final class ReadPace {
      * the session checks nothing. So a batch shrinks after a long wait for the rate limit, but never because the servers are slow. */
 
     private static final int FIRST_BATCH = 8;
-    private static final int LARGEST_BATCH = 2_000;
+    private static final int NEAR_BATCH = 2_000;
     private static final long LONGEST_WAIT = TimeUnit.MILLISECONDS.toNanos(250);
 
     private final Throttle throttle;
-    private int batch = FIRST_BATCH;
+    private final int largest;
+    private int batch;
     private long waited;
 
-    ReadPace(Throttle throttle) {
+    /** @param isLimited whether the user has set a rate */
+    ReadPace(Throttle throttle, boolean isLimited, Distance distance) {
         this.throttle = throttle;
+        this.largest = distance.batch(NEAR_BATCH);
+        this.batch = isLimited ? FIRST_BATCH : NEAR_BATCH;
     }
 
     int batch() {
@@ -48,7 +53,7 @@ final class ReadPace {
         if (waited > LONGEST_WAIT) {
             batch = Math.max(1, batch / 2);
         } else if (wantsMore) {
-            batch = Math.min(LARGEST_BATCH, batch + batch / 2 + 1);
+            batch = Math.min(largest, batch + batch / 2 + 1);
         }
         waited = 0;
     }

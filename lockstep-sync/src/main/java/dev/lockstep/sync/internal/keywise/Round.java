@@ -10,14 +10,20 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.function.BiPredicate;
 
 /**
  * One scan of both sides. It yields every key that may differ: first those that only the target has, whose removal makes room there, then
  * all keys of the source. Confined to one thread.
  */
 final class Round {
+
+    /** The scans wait while so many large keys rest. */
+    private static final int MOST_RESTING = 1_000;
 
     private final SourcePrimaries source;
     private final ValueReader reader;
@@ -31,6 +37,9 @@ final class Round {
     private final SourceScan sourceScan;
     private final ArrayDeque<DatabaseKey> targetKeys = new ArrayDeque<>();
     private final ArrayDeque<DatabaseKey> sourceKeys = new ArrayDeque<>();
+    /** The large keys that it has met and that must rest before they are read, with their sizes. */
+    private final Map<DatabaseKey, Long> resting = new LinkedHashMap<>();
+
     private boolean targetHasMore = true;
 
     Round(
@@ -65,6 +74,9 @@ final class Round {
 
     /** The next keys to copy; at most so many, and possibly none. */
     List<DatabaseKey> next(int most) throws RetryLaterException, InterruptedException {
+        if (resting.size() >= MOST_RESTING) {
+            return List.of();
+        }
         if (targetKeys.isEmpty() && targetHasMore) {
             targetHasMore = targetWalk.page();
         }
@@ -90,7 +102,33 @@ final class Round {
         return some;
     }
 
+    /** Keeps large keys that {@link #next} has yielded for {@link #takeRested}. */
+    void rest(Map<DatabaseKey, Long> sizes) {
+        resting.putAll(sizes);
+    }
+
+    /** @param admits whether a key of this size may be read */
+    List<DatabaseKey> takeRested(BiPredicate<DatabaseKey, Long> admits) {
+        List<DatabaseKey> some = new ArrayList<>();
+        resting.forEach((key, bytes) -> {
+            if (admits.test(key, bytes)) {
+                some.add(key);
+            }
+        });
+        some.forEach(resting::remove);
+        return some;
+    }
+
+    /** Whether it cannot go on before large keys have rested. */
+    boolean waitsForRest() {
+        return resting.size() >= MOST_RESTING || (hasScanned() && !resting.isEmpty());
+    }
+
     boolean isDone() {
+        return hasScanned() && resting.isEmpty();
+    }
+
+    private boolean hasScanned() {
         return !targetHasMore && targetKeys.isEmpty() && sourceKeys.isEmpty() && sourceScan.isDone();
     }
 

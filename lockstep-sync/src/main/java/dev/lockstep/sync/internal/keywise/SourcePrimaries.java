@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.keywise;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.server.NoTouch;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
@@ -102,6 +103,11 @@ final class SourcePrimaries implements AutoCloseable {
 
     List<Primary> all() {
         return all;
+    }
+
+    /** Of the farthest primary. */
+    Distance distance() {
+        return all.stream().map(primary -> primary.connection().distance()).reduce(Distance.NONE, Distance::max);
     }
 
     List<NodeAddress> addresses() {

@@ -12,17 +12,22 @@ import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.ErrorCode;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Reads whole values at the primaries that have them, also while their slots move. Confined to one thread. */
 final class ValueReader {
 
-    /** The size that is assumed of a key if the source does not report it. */
-    private static final long UNKNOWN_BYTES = 128 << 10;
+    private static final Logger LOG = LoggerFactory.getLogger(ValueReader.class);
 
     /** Before Redis 7.0 an expiry time is the sum of TIME and PTTL, so two readings of it may differ. */
     private static final long TOLERANCE_MILLIS = 2;
@@ -38,27 +43,65 @@ final class ValueReader {
      * @param payload as DUMP gives it; null if there is no such key
      * @param expireAt milliseconds since 1970; -1 if it does not expire
      * @param toleranceMillis by how much another reading of that time may differ
+     * @param summary the answer to the question that went with the read; nil without one
      */
     @SuppressWarnings("ArrayRecordComponent") // nobody compares values
-    record Value(DatabaseKey key, String shard, byte @Nullable [] payload, long expireAt, long toleranceMillis) {}
+    record Value(
+            DatabaseKey key,
+            String shard,
+            byte @Nullable [] payload,
+            long expireAt,
+            long toleranceMillis,
+            Reply summary) {}
 
     /**
      * @param asking whether the primary only imports the key's slot
      * @param withoutMulti whether to do without a transaction, which a server refuses when its memory is used up
+     * @param summary a question to ask at the end of the transaction
      */
-    private record Attempt(DatabaseKey key, Primary primary, boolean asking, boolean withoutMulti) {}
+    private record Attempt(
+            DatabaseKey key,
+            Primary primary,
+            boolean asking,
+            boolean withoutMulti,
+            @Nullable CommandWords summary) {}
 
     private final SourcePrimaries source;
+
+    /** The names of the commands that would only spare reads, and that the source has refused. */
+    private final Set<String> refused = new HashSet<>();
 
     ValueReader(SourcePrimaries source) {
         this.source = source;
     }
 
-    /** About how many bytes each of these values has. */
+    /** About how many bytes each of these values has: 0 if there is none, -1 if the source does not say. */
     long[] sizes(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
         return askOwners(keys, key -> CommandWords.of(ascii("MEMORY"), ascii("USAGE"), key.bytes())).stream()
-                .mapToLong(size -> size instanceof Reply.Nil ? 0 : size.number(UNKNOWN_BYTES))
+                .mapToLong(size -> size instanceof Reply.Nil ? 0 : size.number(-1))
                 .toArray();
+    }
+
+    /** Those of these keys that are streams, as far as the source says. */
+    List<DatabaseKey> streams(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+        if (refused.contains("TYPE")) {
+            return List.of();
+        }
+        List<Reply> types = askOwners(keys, key -> CommandWords.of(ascii("TYPE"), key.bytes()));
+        if (types.stream().anyMatch(ValueReader::isRefusal)) {
+            refused.add("TYPE");
+        }
+        return IntStream.range(0, keys.size())
+                .filter(i -> "stream".equals(types.get(i).string()))
+                .mapToObj(keys::get)
+                .toList();
+    }
+
+    private static boolean isRefusal(Reply reply) {
+        return reply instanceof Reply.Failure failure
+                && !failure.isPassing()
+                && !failure.isSlotMove()
+                && !failure.is(ErrorCode.OOM);
     }
 
     /** Those of these keys that their owners lack, or give no answer about. Only {@link #read} is certain. */
@@ -82,7 +125,8 @@ final class ValueReader {
         return missing;
     }
 
-    private List<Reply> askOwners(List<DatabaseKey> keys, Function<DatabaseKey, CommandWords> command)
+    /** The answer of each key's owner to one command, which may be an error. */
+    List<Reply> askOwners(List<DatabaseKey> keys, Function<DatabaseKey, CommandWords> command)
             throws RetryLaterException, InterruptedException {
         List<Question> questions = new ArrayList<>();
         for (DatabaseKey key : keys) {
@@ -96,9 +140,15 @@ final class ValueReader {
     /**
      * Reads each key together with its expiry time.
      *
+     * @param summaries a question for some of the keys, whose answer must be of the same moment as the value
+     * @param times receives how long the reads took the source; null if that is of no interest
      * @param unread receives the keys that cannot be read at this moment
      */
-    List<Value> read(List<DatabaseKey> keys, List<DatabaseKey> unread)
+    List<Value> read(
+            List<DatabaseKey> keys,
+            Map<DatabaseKey, CommandWords> summaries,
+            @Nullable ReadTimes times,
+            List<DatabaseKey> unread)
             throws RetryLaterException, InterruptedException {
         List<Value> values = new ArrayList<>();
         List<Attempt> attempts = new ArrayList<>();
@@ -109,18 +159,27 @@ final class ValueReader {
                 unread.add(key);
                 moving = true;
             } else {
-                attempts.add(new Attempt(key, owner, false, false));
+                CommandWords summary = summaries.get(key);
+                attempts.add(new Attempt(
+                        key,
+                        owner,
+                        false,
+                        false,
+                        summary == null || refused.contains(summary.name()) ? null : summary));
             }
         }
         while (!attempts.isEmpty()) {
-            List<List<Reply>> replies =
-                    source.ask(attempts.stream().map(ValueReader::question).toList());
+            List<Question> questions =
+                    attempts.stream().map(ValueReader::question).toList();
+            List<List<Reply>> replies = times == null ? source.ask(questions) : times.ask(source, questions);
             List<Attempt> again = new ArrayList<>();
             for (int i = 0; i < replies.size(); i++) {
                 Attempt attempt = attempts.get(i);
-                Reply.Failure failure = firstFailure(replies.get(i));
-                Value value = failure == null ? value(attempt, replies.get(i)) : null;
-                Attempt next = failure == null ? null : nextAttempt(attempt, failure);
+                List<Reply> answers = new ArrayList<>(replies.get(i));
+                Reply summary = attempt.summary() == null ? Reply.Nil.NIL : takeSummary(answers);
+                Reply.Failure failure = firstFailure(answers);
+                Value value = failure == null ? value(attempt, answers, summary) : null;
+                Attempt next = failure == null ? null : nextAttempt(attempt, answers, failure);
                 if (value != null) {
                     values.add(value);
                 } else if (next != null) {
@@ -138,14 +197,38 @@ final class ValueReader {
         return values;
     }
 
+    /** Takes the last answer out of the reply to EXEC. It is an error if the key has gone or has another type, which harms no read. */
+    private static Reply takeSummary(List<Reply> replies) {
+        List<Reply> reads = replies.get(replies.size() - 1).elements();
+        if (reads.isEmpty()) {
+            return Reply.Nil.NIL;
+        }
+        replies.set(replies.size() - 1, new Reply.Many(reads.subList(0, reads.size() - 1)));
+        return reads.get(reads.size() - 1);
+    }
+
     /** The next attempt; null if the key has to wait. */
-    private @Nullable Attempt nextAttempt(Attempt attempt, Reply.Failure failure) throws RetryLaterException {
+    private @Nullable Attempt nextAttempt(Attempt attempt, List<Reply> replies, Reply.Failure failure)
+            throws RetryLaterException {
+        CommandWords summary = attempt.summary();
+        if (summary != null && isRefusal(failure) && firstFailure(replies.subList(0, replies.size() - 2)) == null) {
+            if (refused.add(summary.name())) {
+                LOG.warn(
+                        "The source answered {} with: {}. So sync reads all streams again whenever a consumer group is used, and"
+                                + " with keyspace events all HyperLogLogs after PFCOUNT. Grant +xinfo +getrange to spare it that",
+                        summary.name(),
+                        failure.text());
+            }
+            return new Attempt(attempt.key(), attempt.primary(), attempt.asking(), false, null);
+        }
         if (failure.isSlotMove()) {
             Primary importer = failure.is(ErrorCode.ASK) && !attempt.asking() ? source.importerOf(attempt.key()) : null;
-            return importer == null ? null : new Attempt(attempt.key(), importer, true, attempt.withoutMulti());
+            return importer == null
+                    ? null
+                    : new Attempt(attempt.key(), importer, true, attempt.withoutMulti(), summary);
         }
         if (failure.is(ErrorCode.OOM) && !attempt.withoutMulti()) {
-            return new Attempt(attempt.key(), attempt.primary(), attempt.asking(), true);
+            return new Attempt(attempt.key(), attempt.primary(), attempt.asking(), true, null);
         }
         throw refusal(attempt.primary().address() + " answered a read of the " + attempt.key() + " with: ", failure);
     }
@@ -172,6 +255,7 @@ final class ValueReader {
         } else {
             commands.addAll(attempt.asking() ? List.of(ASKING, MULTI) : List.of(MULTI));
             commands.addAll(reads);
+            Optional.ofNullable(attempt.summary()).ifPresent(commands::add);
             commands.add(EXEC);
         }
         return new Question(attempt.primary(), attempt.key().database(), commands);
@@ -188,7 +272,7 @@ final class ValueReader {
     }
 
     /** Null if the expiry time changed around a read without a transaction. */
-    private static @Nullable Value value(Attempt attempt, List<Reply> replies) {
+    private static @Nullable Value value(Attempt attempt, List<Reply> replies, Reply summary) {
         List<Reply> reads = attempt.withoutMulti()
                 ? replies.stream()
                         .filter(reply -> !(reply instanceof Reply.Status))
@@ -216,7 +300,8 @@ final class ValueReader {
                 attempt.primary().shard(),
                 payload,
                 Math.max(-1, expireAt),
-                isRelative ? TOLERANCE_MILLIS : 0);
+                isRelative ? TOLERANCE_MILLIS : 0,
+                summary);
     }
 
     private static long expiry(ExpiryTimes expiries, List<Reply> reads) {

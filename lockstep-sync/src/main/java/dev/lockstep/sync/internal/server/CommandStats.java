@@ -8,16 +8,27 @@ import java.util.regex.Pattern;
 /** Reads the text of {@code INFO commandstats}. */
 public final class CommandStats {
 
-    private static final Pattern LINE = Pattern.compile("(?m)^cmdstat_([^:\\r\\n]+):calls=(\\d{1,18})");
+    private static final Pattern LINE =
+            Pattern.compile("(?m)^cmdstat_([^:\\r\\n]+):calls=(\\d{1,18})(?:,usec=(\\d{1,18}))?");
 
     private CommandStats() {}
 
     /** How often the server has run each command, by names such as {@code xack} or {@code xgroup|create}. */
     public static Map<String, Long> calls(String info) {
-        Map<String, Long> calls = new HashMap<>();
+        return figures(info, 2);
+    }
+
+    /** For how many microseconds the server has run each command, by the same names. */
+    public static Map<String, Long> micros(String info) {
+        return figures(info, 3);
+    }
+
+    private static Map<String, Long> figures(String info, int group) {
+        Map<String, Long> figures = new HashMap<>();
         LINE.matcher(info)
                 .results()
-                .forEach(line -> calls.put(line.group(1).toLowerCase(Locale.ROOT), Long.valueOf(line.group(2))));
-        return calls;
+                .filter(line -> line.group(group) != null)
+                .forEach(line -> figures.put(line.group(1).toLowerCase(Locale.ROOT), Long.valueOf(line.group(group))));
+        return figures;
     }
 }

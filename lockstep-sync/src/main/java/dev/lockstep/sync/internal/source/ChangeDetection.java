@@ -23,7 +23,15 @@ public record ChangeDetection(Kind kind, boolean certain, String why) {
     public enum Kind {
         TRACKING,
         EVENTS,
-        NONE
+        NONE;
+
+        /** Begins a feed of this kind, which must not be {@link #NONE}. */
+        public ChangeFeed open(ServerAccess source, NodeAddress node, ChangeFeed.Listener listener)
+                throws RetryLaterException, InterruptedException {
+            return this == TRACKING
+                    ? ChangeFeed.tracking(source, node, listener)
+                    : ChangeFeed.events(source, node, listener);
+        }
     }
 
     private static final String SETTING = "notify-keyspace-events";

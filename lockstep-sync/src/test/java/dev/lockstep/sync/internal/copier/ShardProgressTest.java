@@ -90,9 +90,5 @@ class ShardProgressTest {
                 .isEqualTo(100);
         nanos += 5_000_000_000L;
         assertThat(progress.now().lagMillis()).as("since it has written").isEqualTo(5_000);
-
-        progress.marks(10, 20, 300);
-        nanos += 1_000_000_000L;
-        assertThat(progress.now().lagMillis()).as("key by key").isEqualTo(1_300);
     }
 }

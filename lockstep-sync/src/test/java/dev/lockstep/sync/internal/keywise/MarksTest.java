@@ -26,8 +26,8 @@ class MarksTest {
         return DatabaseKey.of(0, ascii(name));
     }
 
-    private List<DatabaseKey> take(long urgent) {
-        return marks.take(100, urgent).stream().map(Marks.Mark::key).toList();
+    private List<DatabaseKey> take() {
+        return marks.take(100).stream().map(Marks.Mark::key).toList();
     }
 
     private CompletableFuture<Void> request() {
@@ -44,17 +44,55 @@ class MarksTest {
     }
 
     @Test
-    void eachKeyWaitsOnceAndALargeOneRestsUnlessSomebodyWaitsForIt() {
-        Stream.of("large", "b", "large", "a").map(MarksTest::key).forEach(marks::add);
-        marks.delayNextRead(key("large"), 1_000_000);
-        assertThat(take(-1)).containsExactly(key("b"), key("a"));
-        now.addAndGet(100_000_000);
-        assertThat(take(-1)).containsExactly(key("large"));
-
-        marks.delayNextRead(key("large"), 1_000_000);
+    void aRestingKeyKeepsItsFirstMarkAndARequestWaitsForIt() {
+        round(true);
+        Stream.of("large", "b", "large").map(MarksTest::key).forEach(marks::add);
+        CompletableFuture<Void> request = request();
+        marks.rest(marks.take(1).get(0), 1_000_000);
+        now.addAndGet(500);
         marks.add(key("large"));
-        assertThat(take(marks.latest())).containsExactly(key("large"));
+        assertThat(marks.take(1)).extracting(Marks.Mark::key).containsExactly(key("b"));
+        marks.rest(marks.take(1).get(0), 1_000_000);
+        marks.finish();
+        inStepRequests.complete();
+        assertThat(request).isNotDone();
+        assertThat(marks.backlog()).isEqualTo(new Marks.Backlog(14, 6, 500));
+        assertThat(marks.has(key("large"))).isTrue();
+
+        assertThat(marks.takeRested(10, (key, bytes) -> bytes < 1_000_000)).isEmpty();
+        assertThat(marks.takeRested(10, (key, bytes) -> true)).hasSize(1);
+        marks.finish();
+        inStepRequests.complete();
+        assertThat(request).isCompleted();
+        assertThat(marks.backlog()).isEqualTo(new Marks.Backlog(14, 0, 0));
+    }
+
+    @Test
+    void theLagCountsMarksThatWereTakenOrDroppedUntilTheTargetHasTheirKeys() {
+        marks.add(key("a"));
+        take();
+        now.addAndGet(500);
+        assertThat(marks.backlog()).isEqualTo(new Marks.Backlog(2, 2, 500));
+        marks.finish();
+
+        marks.add(key("b"));
+        marks.dropAll();
+        marks.caughtUp();
+        now.addAndGet(700);
+        assertThat(marks.backlog()).isEqualTo(new Marks.Backlog(4, 2, 700));
+        marks.takeGap();
+        marks.caughtUp();
+        assertThat(marks.backlog()).isEqualTo(new Marks.Backlog(4, 0, 0));
+    }
+
+    @Test
+    void aReportTurnsASuspicionIntoAChange() {
+        marks.suspect(key("a"));
         assertThat(marks.backlog().waiting()).isZero();
+        marks.add(key("a"));
+        marks.suspect(key("a"));
+        assertThat(marks.backlog().waiting()).isEqualTo(2);
+        assertThat(marks.take(10)).extracting(Marks.Mark::suspected).containsExactly(false);
     }
 
     @Test
@@ -63,12 +101,12 @@ class MarksTest {
         marks.add(key("moving"));
         CompletableFuture<Void> request = request();
         inStepRequests.complete();
-        marks.postpone(key("moving"), marks.take(1, -1).get(0));
+        marks.postpone(key("moving"), marks.take(1).get(0));
         inStepRequests.complete();
         assertThat(request).isNotDone();
 
         now.addAndGet(100_000_000);
-        assertThat(take(-1)).containsExactly(key("moving"));
+        assertThat(take()).containsExactly(key("moving"));
         marks.add(key("later"));
         inStepRequests.complete();
         assertThat(request).isCompleted();
@@ -81,7 +119,7 @@ class MarksTest {
         CompletableFuture<Void> request = request();
         plan.begin();
         IntStream.range(0, 9).forEach(i -> marks.add(key("key" + i)));
-        assertThat(take(-1)).isEmpty();
+        assertThat(take()).isEmpty();
         inStepRequests.complete();
         assertThat(request).isNotDone();
 
