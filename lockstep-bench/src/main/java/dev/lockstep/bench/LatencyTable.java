@@ -64,7 +64,7 @@ record LatencyTable(int perSecond, Map<String, List<double[]>> rounds) {
     }
 
     /** The lowest latency that this share of the calls does not exceed. */
-    private static double percentile(DoubleStream micros, int perMille) {
+    static double percentile(DoubleStream micros, int perMille) {
         double[] sorted = micros.sorted().toArray();
         return sorted[(int) (((long) sorted.length * perMille - 1) / 1_000)];
     }

@@ -8,7 +8,7 @@ import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Keeps the benchmark running; see {@link ThroughputIT}. A copy that never catches up fails it. */
+/** Keeps the benchmarks running; see {@link ThroughputIT}. A copy that never catches up fails them. */
 @Tag("full")
 class KeyByKeyIT {
 
@@ -17,6 +17,15 @@ class KeyByKeyIT {
         Results evidence = KeyByKey.run(
                 new PrintStream(OutputStream.nullOutputStream(), true, StandardCharsets.UTF_8),
                 "--rounds 1 --warmups 0 --millis 100 --keys 400".split(" ", -1));
+
+        assertThat(evidence.tables().get(0).rounds().values()).hasSize(2).allMatch(rounds -> rounds.get(0)[0] > 0);
+    }
+
+    @Test
+    void theApplicationRunsWithAndWithoutACopy() throws Exception {
+        Results evidence = KeyByKeyLatency.run(
+                new PrintStream(OutputStream.nullOutputStream(), true, StandardCharsets.UTF_8),
+                "--rounds 1 --warmups 0 --millis 300".split(" ", -1));
 
         assertThat(evidence.tables().get(0).rounds().values()).hasSize(2).allMatch(rounds -> rounds.get(0)[0] > 0);
     }

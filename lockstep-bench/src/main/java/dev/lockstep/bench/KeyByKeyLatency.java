@@ -1,0 +1,175 @@
+package dev.lockstep.bench;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.SampleLoad;
+import dev.lockstep.sync.Sync;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.SplittableRandom;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.IntConsumer;
+import java.util.stream.Stream;
+import redis.clients.jedis.Jedis;
+
+/** Measures what a copy key by key does to the latency of the source's own clients, under {@link SampleLoad}. Prints Markdown. */
+public final class KeyByKeyLatency {
+
+    private static final List<Options.Spec> OPTIONS = Options.rounds(
+            5, 10_000, 1, new Options.Spec("--rate", "commands per second; a third are writes", 1_500, 3));
+
+    private static final List<ResultTable.Column> FIGURES = List.of(
+            new ResultTable.Column("GET, 90%, µs", 0, true),
+            new ResultTable.Column("99%, µs", 0, false),
+            new ResultTable.Column("source's CPU, %", 1, false));
+
+    /** A member of the hot key whose score is the time of its latest write, so that the target shows its own lag. */
+    private static final String CLOCK = "clock";
+
+    private static final int LOOKS_PER_SECOND = 10;
+    private static final Duration BOUND = Duration.ofMinutes(2);
+
+    private final LocalDeployment source;
+    private final LocalDeployment target;
+    private final Options options;
+    private final SampleLoad load = new SampleLoad(new SplittableRandom(1));
+
+    /** For each round with a copy, the hot key's lag at each look, in milliseconds. */
+    private final List<double[]> lags = new ArrayList<>();
+
+    private KeyByKeyLatency(LocalDeployment source, LocalDeployment target, Options options) {
+        this.source = source;
+        this.target = target;
+        this.options = options;
+    }
+
+    public static void main(String... arguments) throws InterruptedException, IOException {
+        run(System.out, arguments);
+    }
+
+    static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
+        Options options = Options.parse(KeyByKeyLatency.class, OPTIONS, arguments);
+        Servers servers = new Servers(0, 0);
+        try (LocalDeployment source = servers.start();
+                LocalDeployment target = servers.start()) {
+            return new KeyByKeyLatency(source, target, options).measure(out);
+        }
+    }
+
+    private Results measure(PrintStream out) throws InterruptedException, IOException {
+        source.primary().command("ACL", "SETUSER", "default", "-psync");
+        try (Jedis jedis = Servers.jedis(source.primary())) {
+            SampleLoad.first().forEach(command -> send(jedis, command));
+        }
+        Results evidence = new Results("key-by-key-latency", source.serverVersion(), options, out);
+        evidence.compare(
+                String.format(Locale.ROOT, "%,d commands/s", options.number("--rate")),
+                FIGURES,
+                List.of(true, false),
+                copies -> copies ? "Key by key, told by tracking" : "No copy",
+                copies -> copies ? roundWithCopy() : round(new double[0]));
+        double[] counted = lags.stream()
+                .skip(options.number("--warmups"))
+                .flatMapToDouble(Arrays::stream)
+                .toArray();
+        out.printf(
+                Locale.ROOT,
+                "%nThe hot key lagged by %.1f s in the median, and by at most %.1f s.%n",
+                LatencyTable.percentile(Arrays.stream(counted), 500) / 1e3,
+                LatencyTable.percentile(Arrays.stream(counted), 1_000) / 1e3);
+        evidence.write();
+        return evidence;
+    }
+
+    private double[] roundWithCopy() throws InterruptedException {
+        source.primary().command("ZADD", SampleLoad.HOT_KEY, Long.toString(System.currentTimeMillis()), CLOCK);
+        try (Sync sync = Sync.from(Servers.deployment(source).build())
+                .to(Servers.deployment(target).build())
+                .start()) {
+            awaitInStep(sync);
+            double[] lag = new double[count(LOOKS_PER_SECOND)];
+            lags.add(lag);
+            double[] figures = round(lag);
+            awaitInStep(sync);
+            return figures;
+        }
+    }
+
+    private static void awaitInStep(Sync sync) throws InterruptedException {
+        if (!sync.awaitInStep(BOUND)) {
+            throw new IllegalStateException("Not in step: " + sync.progress());
+        }
+    }
+
+    /** @param lag receives the hot key's lag at each look; empty without a copy */
+    private double[] round(double[] lag) throws InterruptedException {
+        int writeRate = options.number("--rate") / 3;
+        int readRate = options.number("--rate") - writeRate;
+        List<SampleLoad.Command> writes =
+                Stream.generate(load::nextWrite).limit(count(writeRate)).toList();
+        List<SampleLoad.Command> reads =
+                Stream.generate(load::nextRead).limit(count(readRate)).toList();
+        ExecutorService threads = Executors.newCachedThreadPool();
+        try (Jedis reader = Servers.jedis(source.primary());
+                Jedis writer = Servers.jedis(source.primary());
+                Jedis clock = Servers.jedis(source.primary());
+                Jedis copy = Servers.jedis(target.primary())) {
+            ServerCounters before = ServerCounters.of(source.primary());
+            long began = System.currentTimeMillis();
+            List<Future<double[]>> ended = threads.invokeAll(List.of(
+                    at(readRate, i -> send(reader, reads.get(i))),
+                    at(writeRate, i -> send(writer, writes.get(i))),
+                    at(LOOKS_PER_SECOND, i -> {
+                        if (i < lag.length) {
+                            lag[i] = System.currentTimeMillis()
+                                    - Math.max((double) began, copy.zscore(SampleLoad.HOT_KEY, CLOCK));
+                        }
+                        clock.zadd(SampleLoad.HOT_KEY, (double) System.currentTimeMillis(), CLOCK);
+                    })));
+            ServerCounters after = ServerCounters.of(source.primary());
+            List<double[]> micros = new ArrayList<>();
+            for (Future<double[]> each : ended) {
+                micros.add(each.get());
+            }
+            return new double[] {
+                LatencyTable.percentile(Arrays.stream(micros.get(0)), 900),
+                LatencyTable.percentile(Arrays.stream(micros.get(0)), 990),
+                100 * (after.cpuSeconds() - before.cpuSeconds()) / ((after.nanos() - before.nanos()) / 1e9)
+            };
+        } catch (ExecutionException e) {
+            throw new IllegalStateException("The application failed", e);
+        } finally {
+            threads.shutdownNow();
+        }
+    }
+
+    private int count(int perSecond) {
+        return Math.toIntExact(Math.max(1, (long) perSecond * options.number("--millis") / 1_000));
+    }
+
+    /** Makes calls at this rate for a round, and returns their latencies. */
+    private Callable<double[]> at(int perSecond, IntConsumer call) {
+        return () -> {
+            FixedRate schedule = new FixedRate(perSecond, count(perSecond), System::nanoTime, LockSupport::parkNanos);
+            schedule.work(call);
+            return schedule.micros();
+        };
+    }
+
+    private static void send(Jedis jedis, SampleLoad.Command command) {
+        List<String> words = command.words();
+        jedis.sendCommand(
+                () -> words.get(0).getBytes(StandardCharsets.US_ASCII),
+                words.subList(1, words.size()).toArray(String[]::new));
+    }
+}
