@@ -43,6 +43,7 @@ class DocumentedJsonTest {
                 "dev.lockstep.cli.data.SyncFacts",
                 "dev.lockstep.cli.data.PreflightFacts",
                 "dev.lockstep.cli.data.CutOverFacts",
+                "dev.lockstep.cli.data.CutOverCommand$Request",
                 "dev.lockstep.cli.data.BackupCommand$Facts",
                 "dev.lockstep.cli.data.RestoreFacts",
                 "dev.lockstep.cli.data.FolderFacts",

@@ -1,0 +1,190 @@
+package dev.lockstep.cli;
+
+import java.util.concurrent.FutureTask;
+import dev.lockstep.local.LocalRedisException;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** The commands of docs/migrate.md, against servers that refuse what the vendors' documents say that their services refuse. */
+@Tag("long")
+class MigrationGuideIT {
+
+    private static final Duration BOUND = Duration.ofSeconds(90);
+    private static final Pattern COMMAND = Pattern.compile("(?m)^ *lockstep (.+)$");
+    private static final String NO_PSYNC = "-psync -sync -replconf -config";
+    private static final String NO_PAUSE = " -client|pause -client|unpause";
+
+    /** Where the documents are silent, a model takes the harder case. */
+    enum Service {
+        ELASTICACHE("ElastiCache", NO_PSYNC, "CLIENT TRACKING"),
+        AZURE("Azure Cache for Redis", NO_PSYNC + NO_PAUSE + " -client|tracking", "Keyspace events"),
+        MEMORYSTORE("Memorystore", NO_PSYNC + NO_PAUSE, "CLIENT TRACKING"),
+        REDIS_CLOUD("Redis Cloud", "-psync -sync -replconf" + NO_PAUSE + " -client|tracking", "Keyspace events"),
+        OWN_CLUSTER("Your own Redis 6.2 cluster", "", "follows it as a replica");
+
+        final String heading;
+        final String refused;
+        final String way;
+
+        Service(String heading, String refused, String way) {
+            this.heading = heading;
+            this.refused = refused;
+            this.way = way;
+        }
+    }
+
+    @TempDir
+    Path spool;
+
+    private static List<String> commandsUnder(String heading) throws IOException {
+        String page = Files.readString(Path.of("../docs/migrate.md"));
+        String section = page.split("(?m)^#+ " + Pattern.quote(heading) + "\n", -1)[1].split("(?m)^##", -1)[0];
+        return COMMAND.matcher(section).results().map(found -> found.group(1)).toList();
+    }
+
+    /** Servers of the kind that a URI of the page names. */
+    private static LocalRedis serversFor(String command, String option) {
+        String scheme = command.replaceFirst(".*" + option + " '?([\\w-]+):.*", "$1");
+        LocalRedis servers = scheme.endsWith("-cluster") ? LocalRedis.cluster().shards(2) : LocalRedis.standalone();
+        return servers.replicas(0).tls(scheme.startsWith("rediss"));
+    }
+
+    /** With other addresses, and nothing else changed. */
+    private String[] words(String command, String from, String to) {
+        String[] words = command.split(" ", -1);
+        for (int i = 1; i < words.length; i++) {
+            words[i] = switch (words[i - 1]) {
+                case "--from" -> from;
+                case "--to" -> to;
+                case "--spool" -> spool.toString();
+                default -> words[i];
+            };
+        }
+        return words;
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void theStepsMoveAnApplicationThatWrites(Service service) throws Exception {
+        List<String> steps = commandsUnder("Migrate step by step");
+        assertThat(steps).hasSize(4);
+        String ofService = commandsUnder(service.heading).get(0);
+        try (LocalDeployment old = serversFor(ofService, "--from")
+                        .config("notify-keyspace-events", "KEA")
+                        .start();
+                LocalDeployment fresh = serversFor(ofService, "--to").start()) {
+            old.primaries()
+                    .forEach(node -> node.command(("ACL SETUSER customer on >secret ~* &* +@all " + service.refused)
+                            .strip()
+                            .split(" ", -1)));
+            String from = old.uri().replace("://", "://customer:secret@");
+            String to = fresh.uri();
+            // All keys have the hash tag of slot 0.
+            old.primary(0).command("EVAL", "for i = 1, 500 do redis.call('SET', KEYS[1] .. i, i, 'EX', 900) end", "1", "{1bz}");
+
+            Run dryRun = Run.of(words(steps.get(0), from, to));
+            assertThat(dryRun.code()).as(dryRun.toString()).isZero();
+            assertThat(dryRun.out()).contains(service.way);
+
+            String[] sync = words(ofService + steps.get(1).replaceFirst(".* --spool", " --spool"), from, to);
+            try (Running copy = new Running(sync)) {
+                copy.awaitLive();
+                Run verify = Run.of(words(steps.get(2), from, to));
+                assertThat(verify.code()).as(verify.toString()).isZero();
+                long written = cutOver(words(steps.get(3), from, to), old.primary(0), service.refused.contains(NO_PAUSE));
+                assertThat(copy.end()).as(copy.toString()).isZero();
+                assertThat(fresh.primary(0).command("LLEN", "{1bz}jobs")).isEqualTo(written);
+            }
+
+            fresh.primary(0).command("SET", "{1bz}later", "of the application");
+            Run restart = Run.of(sync);
+            assertThat(restart.code()).as(restart.toString()).isOne();
+            assertThat(restart.err()).contains("--overwrite-cut-over");
+
+            old.primaries().forEach(node -> node.command("CLIENT", "UNPAUSE"));
+            try (Running back = new Running(words(commandsUnder("Keep a way back").get(0), to, from))) {
+                await().atMost(BOUND)
+                        .untilAsserted(() -> assertThat(old.primary(0).command("GET", "{1bz}later"))
+                                .as(back.toString())
+                                .isEqualTo("of the application"));
+            }
+        }
+    }
+
+    /** Returns how many writes the source has acknowledged. */
+    private static long cutOver(String[] command, LocalServer written, boolean asks) throws Exception {
+        AtomicLong acknowledged = new AtomicLong();
+        try (Running order = new Running(command)) {
+            await().atMost(BOUND).pollInterval(Duration.ofMillis(20)).until(() -> {
+                try {
+                    acknowledged.set((Long) written.command("RPUSH", "{1bz}jobs", "job"));
+                    return order.hasSaid("Stop the writers now") || order.hasSaid("lockstep: ");
+                } catch (LocalRedisException paused) {
+                    return true;
+                }
+            });
+            assertThat(order.end()).as(order.toString()).isZero();
+            assertThat(order.toString()).contains("EQUAL", "Point the application to");
+            assertThat(order.hasSaid("Stop the writers now")).isEqualTo(asks);
+            return acknowledged.get();
+        }
+    }
+
+    /** A command on a thread of its own. */
+    private static final class Running implements AutoCloseable {
+        private final StringWriter output = new StringWriter();
+        private final FutureTask<Integer> code;
+        private final Thread thread;
+
+        Running(String[] words) {
+            PrintWriter both = new PrintWriter(output, true);
+            code = new FutureTask<>(
+                    () -> Main.commandLine().setOut(both).setErr(both).execute(words));
+            thread = new Thread(code);
+            thread.start();
+        }
+
+        boolean hasSaid(String words) {
+            return toString().contains(words);
+        }
+
+        void awaitLive() {
+            await().atMost(BOUND).untilAsserted(() -> assertThat(toString()).contains(": live"));
+        }
+
+        int end() throws Exception {
+            return code.get(BOUND.toSeconds(), TimeUnit.SECONDS);
+        }
+
+        @Override
+        public String toString() {
+            return output.toString();
+        }
+
+        @Override
+        public void close() {
+            thread.interrupt();
+            await().atMost(BOUND).until(code::isDone);
+        }
+    }
+}
