@@ -1,12 +1,13 @@
 package dev.lockstep.cli;
 
-import java.util.concurrent.FutureTask;
-import dev.lockstep.local.LocalRedisException;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.lockstep.local.EndpointKind;
 import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalEndpoint;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -15,7 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Pattern;
@@ -31,25 +32,26 @@ class MigrationGuideIT {
 
     private static final Duration BOUND = Duration.ofSeconds(90);
     private static final Pattern COMMAND = Pattern.compile("(?m)^ *lockstep (.+)$");
-    private static final String NO_PSYNC = "-psync -sync -replconf -config";
-    private static final String NO_PAUSE = " -client|pause -client|unpause";
+    private static final List<String> PSYNC = List.of("PSYNC", "SYNC", "REPLCONF");
 
-    /** Where the documents are silent, a model takes the harder case. */
+    /** What the page says that a service refuses, beyond its model. Where the page does not know, the test takes the harder case. */
     enum Service {
-        ELASTICACHE("ElastiCache", NO_PSYNC, "CLIENT TRACKING"),
-        AZURE("Azure Cache for Redis", NO_PSYNC + NO_PAUSE + " -client|tracking", "Keyspace events"),
-        MEMORYSTORE("Memorystore", NO_PSYNC + NO_PAUSE, "CLIENT TRACKING"),
-        REDIS_CLOUD("Redis Cloud", "-psync -sync -replconf" + NO_PAUSE + " -client|tracking", "Keyspace events"),
-        OWN_CLUSTER("Your own Redis 6.2 cluster", "", "follows it as a replica");
+        ELASTICACHE("ElastiCache", EndpointKind.ELASTICACHE, "CLIENT TRACKING"),
+        AZURE("Azure Cache for Redis", EndpointKind.AZURE, "Keyspace events", "CLIENT PAUSE", "CLIENT TRACKING"),
+        MEMORYSTORE("Memorystore", EndpointKind.PLAIN, "CLIENT TRACKING", "CLIENT PAUSE", "CONFIG"),
+        REDIS_CLOUD("Redis Cloud", EndpointKind.REDIS_CLOUD, "Keyspace events", "CLIENT PAUSE", "CLIENT TRACKING"),
+        OWN_CLUSTER("Your own Redis 6.2 cluster", EndpointKind.PLAIN, "follows it as a replica");
 
         final String heading;
-        final String refused;
+        final EndpointKind model;
         final String way;
+        final List<String> refused;
 
-        Service(String heading, String refused, String way) {
+        Service(String heading, EndpointKind model, String way, String... refused) {
             this.heading = heading;
-            this.refused = refused;
+            this.model = model;
             this.way = way;
+            this.refused = List.of(refused);
         }
     }
 
@@ -58,15 +60,16 @@ class MigrationGuideIT {
 
     private static List<String> commandsUnder(String heading) throws IOException {
         String page = Files.readString(Path.of("../docs/migrate.md"));
-        String section = page.split("(?m)^#+ " + Pattern.quote(heading) + "\n", -1)[1].split("(?m)^##", -1)[0];
+        String section =
+                page.split("(?m)^#+ " + Pattern.quote(heading) + "\n", -1)[1].split("(?m)^##", -1)[0];
         return COMMAND.matcher(section).results().map(found -> found.group(1)).toList();
     }
 
-    /** Servers of the kind that a URI of the page names. */
-    private static LocalRedis serversFor(String command, String option) {
-        String scheme = command.replaceFirst(".*" + option + " '?([\\w-]+):.*", "$1");
-        LocalRedis servers = scheme.endsWith("-cluster") ? LocalRedis.cluster().shards(2) : LocalRedis.standalone();
-        return servers.replicas(0).tls(scheme.startsWith("rediss"));
+    private static LocalDeployment servers(boolean cluster) {
+        return (cluster ? LocalRedis.cluster().shards(2) : LocalRedis.standalone())
+                .replicas(0)
+                .config("notify-keyspace-events", "KEA")
+                .start();
     }
 
     /** With other addresses, and nothing else changed. */
@@ -89,18 +92,22 @@ class MigrationGuideIT {
         List<String> steps = commandsUnder("Migrate step by step");
         assertThat(steps).hasSize(4);
         String ofService = commandsUnder(service.heading).get(0);
-        try (LocalDeployment old = serversFor(ofService, "--from")
-                        .config("notify-keyspace-events", "KEA")
-                        .start();
-                LocalDeployment fresh = serversFor(ofService, "--to").start()) {
-            old.primaries()
-                    .forEach(node -> node.command(("ACL SETUSER customer on >secret ~* &* +@all " + service.refused)
-                            .strip()
-                            .split(" ", -1)));
-            String from = old.uri().replace("://", "://customer:secret@");
+        boolean own = service == Service.OWN_CLUSTER;
+        try (LocalDeployment old = servers(own);
+                LocalDeployment fresh = servers(ofService.contains("--to redis-cluster:"));
+                LocalEndpoint endpoint = LocalEndpoint.like(service.model)
+                        .refuse(Stream.concat(PSYNC.stream(), service.refused.stream())
+                                .toArray(String[]::new))
+                        .start(old.primary(0))) {
+            String from = own ? old.uri() : endpoint.uri();
             String to = fresh.uri();
             // All keys have the hash tag of slot 0.
-            old.primary(0).command("EVAL", "for i = 1, 500 do redis.call('SET', KEYS[1] .. i, i, 'EX', 900) end", "1", "{1bz}");
+            old.primary(0)
+                    .command(
+                            "EVAL",
+                            "for i = 1, 500 do redis.call('SET', KEYS[1] .. i, i, 'EX', 900) end",
+                            "1",
+                            "{1bz}");
 
             Run dryRun = Run.of(words(steps.get(0), from, to));
             assertThat(dryRun.code()).as(dryRun.toString()).isZero();
@@ -111,7 +118,8 @@ class MigrationGuideIT {
                 copy.awaitLive();
                 Run verify = Run.of(words(steps.get(2), from, to));
                 assertThat(verify.code()).as(verify.toString()).isZero();
-                long written = cutOver(words(steps.get(3), from, to), old.primary(0), service.refused.contains(NO_PAUSE));
+                long written = cutOver(
+                        words(steps.get(3), from, to), old.primary(0), service.refused.contains("CLIENT PAUSE"));
                 assertThat(copy.end()).as(copy.toString()).isZero();
                 assertThat(fresh.primary(0).command("LLEN", "{1bz}jobs")).isEqualTo(written);
             }
@@ -122,7 +130,8 @@ class MigrationGuideIT {
             assertThat(restart.err()).contains("--overwrite-cut-over");
 
             old.primaries().forEach(node -> node.command("CLIENT", "UNPAUSE"));
-            try (Running back = new Running(words(commandsUnder("Keep a way back").get(0), to, from))) {
+            try (Running back =
+                    new Running(words(commandsUnder("Keep a way back").get(0), to, from))) {
                 await().atMost(BOUND)
                         .untilAsserted(() -> assertThat(old.primary(0).command("GET", "{1bz}later"))
                                 .as(back.toString())

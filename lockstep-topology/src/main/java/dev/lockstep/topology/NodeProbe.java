@@ -85,7 +85,9 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
         boolean pinged = identified && standing != null && standing.told() == null;
         CompletableFuture<@Nullable String> replication =
                 pinged ? AdminConnection.text(commands, "PING").thenApply(pong -> null) : info(commands, "replication");
-        CompletableFuture<@Nullable String> server = identified
+        // Without a history, only the run ID shows a failover behind a proxy that keeps its connections.
+        boolean sameProcess = identified && !(context.isStrict() && info() == null);
+        CompletableFuture<@Nullable String> server = sameProcess
                 ? CompletableFuture.completedFuture(null)
                 : info(commands, "server").thenApply(text -> text == null ? "" : text);
         CompletableFuture<@Nullable String> clients = CompletableFuture.completedFuture(null);
@@ -135,7 +137,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
     /** A section of INFO; null if the endpoint does not offer it, and need not. */
     private CompletableFuture<@Nullable String> info(RedisAsyncCommands<String, String> commands, String section) {
         CompletableFuture<String> reply = AdminConnection.text(commands, "INFO", section);
-        return context.needsHistory() ? reply.thenApply(text -> text) : ErrorReplies.ifOffered(reply);
+        return context.isStrict() ? reply.thenApply(text -> text) : ErrorReplies.ifOffered(reply);
     }
 
     /** In an outage clients lose and open connections, so their number says little then. */
@@ -158,7 +160,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
             @Nullable Abilities former) {
         String process = server == null ? formerRunId : runIdIn(new InfoText(server));
         Abilities known = Objects.equals(process, formerRunId) ? former : null;
-        if (known != null || context.needsHistory()) {
+        if (known != null || context.isStrict()) {
             return CompletableFuture.completedFuture(known);
         }
         Standing seen = Standing.of(replication);
@@ -227,8 +229,11 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
 
     private Standing standing(@Nullable String replication) {
         Standing seen = Standing.of(replication);
-        ReplicationInfo info =
-                context.needsHistory() ? ReplicationInfo.parse(String.valueOf(replication)) : seen.info();
+        String role = new InfoText(String.valueOf(replication)).field("role");
+        boolean isKnownByProcess = runId != null && ("master".equals(role) || "slave".equals(role));
+        ReplicationInfo info = context.isStrict() && !isKnownByProcess
+                ? ReplicationInfo.parse(String.valueOf(replication))
+                : seen.info();
         return info == null ? seen : new Standing(info.role(), info.translated(context::reached));
     }
 

@@ -141,7 +141,7 @@ final class Observation {
 
     private long wholeTurn(long now) {
         ProbeContext before = context;
-        if (shards instanceof OneShard single && single.reachesCluster() && !before.needsHistory()) {
+        if (shards instanceof OneShard single && single.reachesCluster() && !before.isStrict()) {
             LOG.info("{} is a Redis Cluster, and is used as one", before.deployment());
             single.close();
             before.names().are(Map.of());

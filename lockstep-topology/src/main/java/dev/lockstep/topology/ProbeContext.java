@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * @param sentinelClient connects to sentinels
  * @param owner runs tasks on the watcher's thread, which alone touches the probes
  * @param clock nanoseconds, monotonic
- * @param needsHistory whether a node that shows no replication history is unusable
+ * @param isStrict whether a node is unusable unless it shows its replication history, or else its role and its run ID
  */
 record ProbeContext(
         Deployment deployment,
@@ -24,7 +24,7 @@ record ProbeContext(
         NodeAliases names,
         SharedValues shared,
         Pace pace,
-        boolean needsHistory) {
+        boolean isStrict) {
 
     /** The main address, after translation, of a node that servers announce as {@code announced}. */
     NodeAddress reached(NodeAddress announced) {
@@ -57,7 +57,7 @@ record ProbeContext(
                 names,
                 shared,
                 pace,
-                needsHistory);
+                isStrict);
     }
 
     /** The nanoseconds between two polls of a healthy data node. */

@@ -58,16 +58,16 @@ public final class TopologyWatcher implements AutoCloseable {
             ClientResources resources,
             LongSupplier clock,
             Pace pace,
-            boolean needsHistory,
+            boolean isStrict,
             @Nullable WatcherLoop shared) {
         this.pace = pace;
         this.deployment = deployment;
         this.clock = clock;
         this.client = new AsyncClient(resources);
         this.dialer = new Dialer(
-                needsHistory ? deployment : deployment.withoutDefaultUser(),
+                isStrict ? deployment : deployment.withoutDefaultUser(),
                 client,
-                !needsHistory && deployment.mode() == Deployment.Mode.STANDALONE);
+                !isStrict && deployment.mode() == Deployment.Mode.STANDALONE);
         this.sentinelClient = new AsyncClient(resources);
         sentinelClient.setOptions(deployment.sentinelOptions());
         sentinelClient.allowSlowHandshakes(deployment);
@@ -85,7 +85,7 @@ public final class TopologyWatcher implements AutoCloseable {
                 names,
                 new SharedValues(),
                 pace,
-                needsHistory);
+                isStrict);
         this.observation = new Observation(context, new Publisher());
     }
 
@@ -109,7 +109,8 @@ public final class TopologyWatcher implements AutoCloseable {
      * Watches a deployment; returns once its primary is verified, in a Redis Cluster the primary of every shard that can be
      * reached within a connect timeout: shards without one and slots without a shard are published as such. Where trying
      * again can help, it is tried again for as long as a call may take: a failover may be under way. See
-     * {@link #awaitPrimary()} for how that time is counted. Every node must show its replication history.
+     * {@link #awaitPrimary()} for how that time is counted. Every node must show its replication history, or else its role and
+     * its run ID.
      *
      * @param resources Lettuce's threads; stay the caller's to shut down, after this watcher
      * @param clock monotonic nanoseconds

@@ -8,8 +8,10 @@ import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.Position;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.Standing;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -36,10 +38,28 @@ final class SourcePause implements AutoCloseable {
     private static final long RENEW_MILLIS = 2_000;
     private static final Duration TIMEOUT = Duration.ofSeconds(3);
     private static final CommandWords UNPAUSE = CommandWords.of("CLIENT", "UNPAUSE");
-    private static final CommandWords INFO_REPLICATION = CommandWords.of("INFO", "replication");
 
-    /** The position of the named shard's primary while its writes are paused. */
-    record PausedAt(String shard, NodeAddress node, String history, long offset) {}
+    /** The position of the named shard's primary while its writes are paused. The history is its {@link ShardNodes#lineage}. */
+    record PausedAt(String shard, NodeAddress node, String history, long offset) {
+
+        static final CommandWords INFO = CommandWords.of("INFO");
+
+        /** @param info the node's reply to {@link #INFO} */
+        static PausedAt of(String shard, NodeAddress node, Reply info) throws RetryLaterException {
+            Standing standing = Standing.of(info.string());
+            if (standing.told() != Role.PRIMARY) {
+                throw new RetryLaterException(node + " is no longer a primary");
+            }
+            ReplicationInfo shown = standing.info();
+            return shown == null // such a source is copied key by key, which needs no offset
+                    ? new PausedAt(shard, node, String.valueOf(info.info().field("run_id")), 0)
+                    : new PausedAt(
+                            shard,
+                            node,
+                            shown.position().history(),
+                            shown.position().offset());
+        }
+    }
 
     private static final class Paused {
         final Shard shard;
@@ -196,20 +216,17 @@ final class SourcePause implements AutoCloseable {
     }
 
     private List<PausedAt> askPositions() throws RetryLaterException, InterruptedException {
-        List<CompletableFuture<Reply>> replies = sendAll(INFO_REPLICATION);
+        List<CompletableFuture<Reply>> replies = sendAll(PausedAt.INFO);
         if (pauses) {
             requireNoUnpause();
         }
         List<PausedAt> positions = new ArrayList<>();
         for (int i = 0; i < nodes.size(); i++) {
             Paused paused = nodes.get(i);
-            Position position =
-                    paused.probe.awaitOrError(replies.get(i), INFO_REPLICATION).primaryPosition();
-            if (position == null) {
-                throw new RetryLaterException(paused.probe.node() + " is no longer a primary");
-            }
-            positions.add(
-                    new PausedAt(paused.shard.name(), paused.probe.node(), position.history(), position.offset()));
+            positions.add(PausedAt.of(
+                    paused.shard.name(),
+                    paused.probe.node(),
+                    paused.probe.awaitOrError(replies.get(i), PausedAt.INFO)));
         }
         return positions;
     }

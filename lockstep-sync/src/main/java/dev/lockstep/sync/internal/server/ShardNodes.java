@@ -33,6 +33,16 @@ public final class ShardNodes {
         return primary == null ? null : primary.position();
     }
 
+    /**
+     * What changes if the shard's primary is replaced: its replication ID, or its run ID if a service hides that. Empty if it has no
+     * primary.
+     */
+    public static String lineage(Shard shard) {
+        Node primary = shard.primary();
+        Position position = position(shard);
+        return position != null ? position.history() : primary == null ? "" : String.valueOf(primary.runId());
+    }
+
     /** The node to replicate from, among the chosen ones: a replica that is in step, else the primary; none if none answers. */
     static Optional<NodeAddress> nodeToReplicate(Shard shard, Predicate<NodeAddress> chosen) {
         Stream<Node> inStep = shard.replicas().stream()

@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Shard;
 import java.util.List;
 import java.util.regex.Pattern;
 
@@ -93,6 +94,14 @@ public record PsyncOffer(Verdict verdict, String why) {
                     unlessRefused =
                             new PsyncOffer(Verdict.UNKNOWN, node + " answered MULTI with: " + noTransaction.text());
                 }
+            }
+            if (source.shards().stream()
+                    .flatMap(Shard::nodes)
+                    .anyMatch(known -> known.address().equals(node)
+                            && known.runId() != null
+                            && known.reachable()
+                            && known.info() == null)) {
+                unlessRefused = new PsyncOffer(Verdict.REFUSED, node + " shows no replication ID in INFO");
             }
         }
 
