@@ -1,7 +1,8 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.copy.RunningCopy;
-import dev.lockstep.sync.internal.preflight.PreflightRun;
+import dev.lockstep.sync.internal.preflight.DryRun;
+import dev.lockstep.sync.internal.preflight.Waiting;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.verify.Verify;
@@ -68,9 +69,9 @@ public final class Sync implements AutoCloseable {
     /** Checks both sides, and changes nothing. */
     static Preflight preflight(SyncSettings settings) throws InterruptedException {
         try (NetworkThreads threads = NetworkThreads.start();
-                ServerAccess source = ServerAccess.open(settings.source(), threads, "lockstep-source");
-                ServerAccess target = ServerAccess.open(settings.target(), threads, "lockstep-target")) {
-            return new PreflightRun(source, target, settings.options(), System::currentTimeMillis).run();
+                ServerAccess source = Waiting.open(settings.source(), threads, "source");
+                ServerAccess target = Waiting.open(settings.target(), threads, "target")) {
+            return new DryRun(source, target, settings.options(), System::currentTimeMillis).run();
         } catch (OperatorNeededException e) {
             throw e.forUser();
         }

@@ -241,7 +241,7 @@ public final class SyncSettings {
     }
 
     /**
-     * Begins to copy.
+     * Begins to copy, once both sides are checked. It waits for a server that is loading or busy, and logs for which.
      *
      * @throws dev.lockstep.topology.TopologyException if one of the two cannot be reached
      * @throws SyncException if the target is another process's, or cannot be copied to
@@ -252,7 +252,7 @@ public final class SyncSettings {
 
     /**
      * Checks both sides, and reports what prevents the copy and what to expect. It changes nothing, on the servers or locally, and
-     * takes a second or two.
+     * takes a few seconds. It waits for a server as {@link #start} does.
      *
      * @throws dev.lockstep.topology.TopologyException if one of the two cannot be reached
      * @throws SyncException if both are the same, or one does not answer

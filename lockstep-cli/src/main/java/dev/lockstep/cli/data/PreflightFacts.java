@@ -18,8 +18,9 @@ record PreflightFacts(int schemaVersion, String from, String to, boolean ready, 
      *
      * @param weight OK, WARNING or FAILS
      * @param advice empty if there is nothing to do
+     * @param unchecked whether the check could not be made, or only in part
      */
-    record FindingFacts(String weight, String seen, String advice) {}
+    record FindingFacts(String weight, String seen, String advice, boolean unchecked) {}
 
     static PreflightFacts of(DeploymentPair pair, Preflight preflight) {
         return new PreflightFacts(
@@ -29,7 +30,10 @@ record PreflightFacts(int schemaVersion, String from, String to, boolean ready, 
                 preflight.isClear(),
                 preflight.findings().stream()
                         .map(finding -> new FindingFacts(
-                                finding.weight().name(), FailureHandler.masked(finding.seen()), finding.advice()))
+                                finding.weight().name(),
+                                FailureHandler.masked(finding.seen()),
+                                finding.advice(),
+                                finding.unchecked()))
                         .toList());
     }
 
@@ -44,10 +48,17 @@ record PreflightFacts(int schemaVersion, String from, String to, boolean ready, 
         long obstacles = findings.stream()
                 .filter(finding -> finding.weight().equals("FAILS"))
                 .count();
-        output.line(
-                obstacles == 0
-                        ? "Nothing stands in the way. Nothing was changed."
-                        : obstacles + (obstacles == 1 ? " thing stands" : " things stand")
-                                + " in the way. Nothing was changed.");
+        long unchecked = findings.stream().filter(FindingFacts::unchecked).count();
+        output.line(verdict(obstacles, unchecked) + " Nothing was changed.");
+    }
+
+    private static String verdict(long obstacles, long unchecked) {
+        if (obstacles > 0) {
+            return obstacles + (obstacles == 1 ? " thing stands" : " things stand") + " in the way.";
+        }
+        return unchecked == 0
+                ? "Nothing stands in the way."
+                : unchecked + (unchecked == 1 ? " check" : " checks")
+                        + " could not be completed; see the warnings. The others found no obstacle.";
     }
 }

@@ -17,6 +17,7 @@ import dev.lockstep.sync.internal.preflight.CopyWay;
 import dev.lockstep.sync.internal.preflight.CutOverChecks;
 import dev.lockstep.sync.internal.preflight.KnownDeployment;
 import dev.lockstep.sync.internal.preflight.PreflightRun;
+import dev.lockstep.sync.internal.preflight.Waiting;
 import dev.lockstep.sync.internal.psync.PsyncCopier;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.source.PsyncOffer;
@@ -84,12 +85,12 @@ public final class RunningCopy implements AutoCloseable {
             throws InterruptedException {
         this.closers = closers;
         NetworkThreads threads = opened(NetworkThreads.start(), NetworkThreads::close);
-        this.source = opened(ServerAccess.open(from, threads, "lockstep-source"), ServerAccess::close);
-        ServerAccess target = opened(ServerAccess.open(to, threads, "lockstep-target"), ServerAccess::close);
+        this.source = opened(Waiting.open(from, threads, "source"), ServerAccess::close);
+        ServerAccess target = opened(Waiting.open(to, threads, "target"), ServerAccess::close);
         CopyEvents events = new CopyEvents(options.listener);
         this.context = new CopyContext(target, from.toString(), options, events::leftOut, clock, wallClock);
 
-        PreflightRun checks = new PreflightRun(source, target, options, wallClock);
+        PreflightRun checks = new PreflightRun(source, target, options);
         PsyncOffer offer = checks.offer();
         checks.require(offer);
         KnownDeployment known = checks.checkOtherCopies();

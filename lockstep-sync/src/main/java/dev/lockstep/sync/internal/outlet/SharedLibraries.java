@@ -12,6 +12,7 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.Arrays;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /** Keeps a named copy from replacing or removing the function libraries of the others in its target. */
 public final class SharedLibraries {
@@ -45,17 +46,27 @@ public final class SharedLibraries {
             node.ask("HSET", notes, "library:" + name, "1");
             return;
         }
-        String name = exists.group(1);
-        if (node.ask("HGET", notes, "library:" + name).bytes() == null
-                && node.ask("FUNCTION", "LIST", "LIBRARYNAME", name, "WITHCODE").elements().stream()
-                        .flatMap(library -> library.elements().stream())
-                        .noneMatch(fact -> Arrays.equals(fact.bytes(), code))) {
-            throw new OperatorNeededException(
-                    "The target has a function library '" + name + "' with other code than the"
-                            + " source's, and the copy '" + target.own().name()
-                            + "' has not brought it. Give both the same code, or"
-                            + " run FUNCTION DELETE at the target if nobody needs it there, and start again");
+        String conflict = conflict(node, target.own(), exists.group(1), code);
+        if (conflict != null) {
+            throw new OperatorNeededException(conflict);
         }
+    }
+
+    /** Why a named copy may not put this library in place of the target's; null if it may. It only reads. */
+    public static @Nullable String conflict(ServerConnection node, OwnKeys own, String name, byte[] code)
+            throws RetryLaterException, InterruptedException {
+        boolean differs =
+                node.ask("HGET", own.checkpoints(0), "library:" + name).bytes() == null
+                        && node.ask("FUNCTION", "LIST", "LIBRARYNAME", name, "WITHCODE").elements().stream()
+                                .anyMatch(library -> name.equals(
+                                                library.field("library_name").string())
+                                        && !Arrays.equals(
+                                                library.field("library_code").bytes(), code));
+        return differs
+                ? "The target has a function library '" + name + "' with other code than the source's, and the copy '"
+                        + own.name() + "' has not brought it. Give both the same code, or"
+                        + " run FUNCTION DELETE at the target if nobody needs it there, and start again"
+                : null;
     }
 
     /**

@@ -162,6 +162,11 @@ public final class NeededRights {
 
     private NeededRights() {}
 
+    /** The name of a command in an ACL. {@code CLIENT} has its subcommand, since a service grants only some of them. */
+    static String name(CommandWords command) {
+        return (command.is(0, "CLIENT") ? "client|" + command.text(1) : command.name()).toLowerCase(Locale.ROOT);
+    }
+
     /** Shortens a list of commands: replaces many write commands by their ACL category. */
     static List<String> summary(List<String> commands) {
         Set<String> writes = WRITES.lines()
@@ -191,9 +196,7 @@ public final class NeededRights {
 
     /** The source's commands that a copy can do without, as {@link ServerFacts.Rights} names them. */
     static Set<String> dispensable() {
-        return SINGLE_KEYS.stream()
-                .map(command -> command.name().toLowerCase(Locale.ROOT))
-                .collect(Collectors.toSet());
+        return SINGLE_KEYS.stream().map(NeededRights::name).collect(Collectors.toSet());
     }
 
     /** @param slot one that the node owns */
@@ -229,9 +232,7 @@ public final class NeededRights {
         } else {
             needed.add(CommandWords.select(0));
         }
-        if (own.isNamed()) {
-            needed.add(CommandWords.of("WATCH", key));
-        }
+        needed.add(CommandWords.of("WATCH", key));
         return needed;
     }
 }

@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.rdb.RestoreStamp;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -17,6 +18,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.IntPredicate;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /** Draws the findings of a preflight from the facts about both sides. Pure functions. */
@@ -29,6 +31,13 @@ final class PreflightChecks {
     private static final long SHORT_BACKLOG_SECONDS = 60;
     private static final long CLOCK_MILLIS = 500;
     private static final long USUAL_BULK = 512 * MIB;
+
+    /** By these sync ends the connections of a former process. Without them it needs WATCH. */
+    private static final List<String> TO_KILL = List.of("client|list", "client|kill");
+
+    /** Every release has these, and every copy sends them to its target. {@link TargetTrials} tries RESTORE. */
+    private static final List<String> BASIC =
+            List.of("multi", "exec", "scan", "get", "set", "incr", "del", "dump", "hget", "hset", "hgetall");
 
     private final DeploymentFacts facts;
     private final Selection selection;
@@ -79,6 +88,10 @@ final class PreflightChecks {
         findings.add(new Finding(Weight.WARNING, what, advice));
     }
 
+    private void unchecked(String what, String advice) {
+        findings.add(Finding.unchecked(what, advice));
+    }
+
     private void fail(String what, String advice) {
         findings.add(new Finding(Weight.FAILS, what, advice));
     }
@@ -122,7 +135,37 @@ final class PreflightChecks {
 
     private void rights(boolean keywise) {
         rights("source", facts.sources(), keywise ? Set.of("memory") : NeededRights.dispensable(), !keywise);
-        rights("target", facts.targets(), Set.of(), false);
+        Set<String> dispensable = new HashSet<>(TO_KILL);
+        if (!selection.own().isNamed()) {
+            dispensable.add("watch");
+        }
+        rights("target", facts.targets(), dispensable, false);
+        facts.targets().forEach(this::commandsOfTarget);
+    }
+
+    private void commandsOfTarget(ServerFacts server) {
+        ServerFacts.Rights rights = server.rights();
+        List<String> absent = BASIC.stream().filter(rights.absent()::contains).toList();
+        if (!absent.isEmpty()) {
+            fail(
+                    server.address() + " of the target has no " + String.join(", ", absent)
+                            + ", which every copy needs",
+                    "Ask its provider for that, or choose another target");
+        }
+        Predicate<String> isRefused =
+                name -> rights.lacking().contains(name) || rights.absent().contains(name);
+        List<String> toKill = TO_KILL.stream().filter(isRefused).toList();
+        if (toKill.isEmpty()) {
+            return;
+        }
+        String seen = "At " + server.address() + " of the target sync may not call " + String.join(", ", toKill);
+        if (isRefused.test("watch")) {
+            warn(
+                    seen + ", nor watch: a write that arrives late on a lost connection can be applied twice",
+                    grant(toKill) + ", or +watch");
+        } else {
+            ok(seen + ", so it guards each transaction by WATCH, which costs the target more");
+        }
     }
 
     /**
@@ -158,7 +201,7 @@ final class PreflightChecks {
             if (!lacking.isEmpty()) {
                 fail(place + String.join(", ", lacking), grant(lacking));
             } else if (!rights.unknown().isEmpty()) {
-                warn(
+                unchecked(
                         "At " + server.address() + " of the " + side + " it could not be found out whether " + user
                                 + " may call " + String.join(", ", rights.unknown()),
                         "See docs/permissions.md, or, from Redis 7.0 on, grant +acl|dryrun and"
@@ -193,7 +236,7 @@ final class PreflightChecks {
             if (server.indexes() != null) {
                 missing.addAll(server.indexes());
             } else if (server.modules().contains("search")) {
-                warn(
+                unchecked(
                         "It could not be found out whether " + server.address()
                                 + " has search indexes, which are not copied",
                         "Grant +ft._list and ask again");
@@ -217,7 +260,7 @@ final class PreflightChecks {
         RdbFormat source = from.format();
         RdbFormat target = to.format();
         if (source == null || target == null) {
-            warn(
+            unchecked(
                     "It could not be found out in which form values are written by "
                             + (source == null ? from.address() : to.address())
                             + ", so sync cannot say whether the target knows all types",
@@ -264,7 +307,7 @@ final class PreflightChecks {
         if (selection.keys().isAll()) {
             fail(what, advice);
         } else {
-            warn(what + ". The copy stops if one of them is chosen", advice);
+            unchecked(what + ". The copy stops if one of them is chosen", advice);
         }
     }
 
@@ -337,7 +380,8 @@ final class PreflightChecks {
                             ? "Empty it, or choose --existing replace or wipe"
                             : "Choose --existing replace, which touches only the chosen keys";
                     if (someOnly) {
-                        warn(what, "If some of the chosen ones are among them, the copy does not begin. " + advice);
+                        unchecked(
+                                what, "If some of the chosen ones are among them, the copy does not begin. " + advice);
                     } else {
                         fail(what, advice);
                     }
@@ -374,12 +418,14 @@ final class PreflightChecks {
                                 + " (stop-writes-on-bgsave-error)",
                         "See its log");
             }
-            long bulk = server.setting("proto-max-bulk-len", USUAL_BULK);
-            if (bulk < USUAL_BULK) {
-                warn(
-                        server.address() + " takes values of up to " + mib(bulk)
-                                + " (proto-max-bulk-len). The copy builds a larger collection by commands, and stops at a larger string",
-                        "Set it to " + USUAL_BULK + ", as it usually is");
+            for (String limit : List.of("proto-max-bulk-len", "client-query-buffer-limit")) {
+                long bytes = server.setting(limit, USUAL_BULK);
+                if (bytes < USUAL_BULK) {
+                    warn(
+                            server.address() + " takes values of up to " + mib(bytes) + " (" + limit
+                                    + "). The copy builds a larger collection by commands, and stops at a larger string",
+                            "Set it to " + USUAL_BULK + " or more, as it usually is");
+                }
             }
         }
     }

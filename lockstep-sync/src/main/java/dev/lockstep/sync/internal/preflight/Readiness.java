@@ -19,7 +19,11 @@ final class Readiness {
      * @throws RetryLaterException if it is an error that passes
      */
     static Reply ask(ServerConnection server, CommandWords command) throws RetryLaterException, InterruptedException {
-        Reply reply = server.askOrError(command);
+        return answer(server.askOrError(command), server, command);
+    }
+
+    /** As {@link #ask}, for a reply that has arrived. */
+    static Reply answer(Reply reply, ServerConnection server, CommandWords command) throws RetryLaterException {
         if (reply instanceof Reply.Failure failure && CommandTrial.passes(failure)) {
             throw new RetryLaterException(
                     server.node() + " answered " + command.name() + " with: " + failure.text(), failure.code());

@@ -35,7 +35,7 @@ final class ServerInspection {
      */
     ServerFacts facts(List<CommandWords> needed, LongSupplier clock, String... settings)
             throws RetryLaterException, InterruptedException {
-        ServerFacts brief = server.facts(settings);
+        ServerFacts brief = Readiness.facts(server, settings);
         long before = clock.getAsLong();
         long time = ExpiryTimes.millis(server.askOrError("TIME"));
         long middle = before + (clock.getAsLong() - before) / 2;
@@ -53,7 +53,7 @@ final class ServerInspection {
     /** The format in which the server writes values; null if it does not show that. */
     @Nullable
     RdbFormat format() throws RetryLaterException, InterruptedException {
-        byte[] dump = server.askOrError("FUNCTION", "DUMP").bytes();
+        byte[] dump = Readiness.ask(server, CommandWords.of("FUNCTION", "DUMP")).bytes();
         return dump == null
                 ? RdbFormat.before7(ServerVersion.asRedis(server.facts().info()))
                 : RdbFormat.ofPayload(dump);
@@ -77,7 +77,7 @@ final class ServerInspection {
      * not call DISCARD, the transaction lasts until the connection closes, so this must be the last question.
      */
     ServerFacts.Rights rights(List<CommandWords> needed) throws RetryLaterException, InterruptedException {
-        String user = server.askOrError("ACL", "WHOAMI").string();
+        String user = Readiness.ask(server, CommandWords.of("ACL", "WHOAMI")).string();
         List<String> lacking = new ArrayList<>();
         List<String> absent = new ArrayList<>();
         List<String> unknown = new ArrayList<>();
@@ -87,12 +87,15 @@ final class ServerInspection {
             return new ServerFacts.Rights(user, false, List.of("multi"), List.of(), List.of());
         }
         for (CommandWords command : needed) {
-            String name = command.name().toLowerCase(Locale.ROOT);
+            String name = NeededRights.name(command);
             if (!hasDryRun && NOT_QUEUED.contains(name)) {
                 unknown.add(name);
                 continue;
             }
             Reply reply = hasDryRun ? dryRun(String.valueOf(user), command) : server.askOrError(command);
+            if (reply instanceof Reply.Failure failure && isAboutSlots(failure)) {
+                continue;
+            }
             if (isAboutKeys(reply)) {
                 keysLacking = true;
             } else if (reply instanceof Reply.Failure failure && !hasDryRun && failure.is(ErrorCode.NOPERM)) {
@@ -117,6 +120,11 @@ final class ServerInspection {
                 unknown.stream().distinct().toList());
     }
 
+    /** A node of a cluster checks a queued command's slots after its name and the user's rights. */
+    private static boolean isAboutSlots(Reply.Failure failure) {
+        return failure.code().isRedirect() || failure.text().startsWith("CROSSSLOT");
+    }
+
     /** Whether the command may be called, but not for this key. */
     private static boolean isAboutKeys(Reply reply) {
         String text = reply instanceof Reply.Failure failure ? failure.text() : String.valueOf(reply.string());
@@ -125,7 +133,7 @@ final class ServerInspection {
 
     private static boolean isAbsent(Reply.Failure failure) {
         String text = failure.text().toLowerCase(Locale.ROOT);
-        return text.contains("not found") || text.contains("unknown command");
+        return text.contains("not found") || text.contains("unknown command") || text.contains("unknown subcommand");
     }
 
     private Reply dryRun(String user, CommandWords command) throws RetryLaterException, InterruptedException {

@@ -109,7 +109,6 @@ final class ValueSurvey {
         pagesLeft = Math.max(1, MOST_PAGES / nodes);
         bytesLeft = MOST_BYTES / nodes;
         try {
-
             for (Keyspace keyspace : node.keyspace()) {
                 if (selection.hasDatabase(keyspace.database())) {
                     surveyDatabase(node, keyspace, gap);
@@ -224,7 +223,7 @@ final class ValueSurvey {
     }
 
     /** One command for each key, in a pipeline. */
-    private static List<Reply> askForEach(
+    static List<Reply> askForEach(
             ServerConnection node, int database, List<byte[]> names, Function<byte[], CommandWords> command)
             throws RetryLaterException, InterruptedException {
         return names.isEmpty()
@@ -241,21 +240,21 @@ final class ValueSurvey {
                 findings.add(new Finding(Weight.WARNING, warning + ". One of them is the " + key, "")));
         if (!unchecked.isEmpty()) {
             findings.add(
-                    new Finding(
-                            Weight.WARNING,
+                    Finding.unchecked(
                             "sync could not look for values that the target cannot hold: " + unchecked.get(0),
                             "It needs +scan +type +memory|usage +dump at the source for that. The copy itself checks every value"));
         }
         if (sampled || skipped > 0) {
-            findings.add(new Finding(
-                    Weight.WARNING,
+            findings.add(Finding.unchecked(
                     "sync only sampled the values: it went over " + scanned + " of " + keys + " keys, and left "
                             + skipped + " of these unread for their size",
                     "The copy itself checks every value of the snapshot before it writes one"));
         }
         if ((sampled || skipped > 0 || !unchecked.isEmpty()) && expiring > 0 && !allowed.contains(Loss.FIELD_EXPIRY)) {
+            // The count includes the keys that a pattern leaves out, and at some servers the sets.
+            boolean isCertain = selection.keys().isAll() && !allowed.contains(Loss.MEMBER_EXPIRY);
             findings.add(new Finding(
-                    Weight.WARNING,
+                    isCertain ? Weight.FAILS : Weight.WARNING,
                     "INFO of the source counts " + expiring
                             + " values with fields that expire, which the target cannot hold",
                     "Accept the loss with --lose field-expiry, or leave the keys out with --exclude"));
