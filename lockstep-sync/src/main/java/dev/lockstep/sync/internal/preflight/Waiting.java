@@ -63,6 +63,7 @@ public final class Waiting {
                 return ServerAccess.open(deployment, threads, "lockstep-" + side);
             } catch (TopologyException e) {
                 if (ProblemText.killCommand(e.getMessage()) == null) {
+                    ProxyCheck.refuseIfProxy(deployment, threads, side, e);
                     throw e;
                 }
                 waiting.pause(e);

@@ -13,10 +13,14 @@ import org.junit.jupiter.api.Test;
 class CopyWayTest {
 
     private static CopyWay.Kind way(PsyncOffer.Verdict verdict, boolean renamed, String... snapshots) {
+        return way(Way.AUTO, verdict, renamed, snapshots);
+    }
+
+    private static CopyWay.Kind way(Way wanted, PsyncOffer.Verdict verdict, boolean renamed, String... snapshots) {
         List<ShardRecord> records = Stream.of(snapshots)
                 .map(snapshot -> new ShardRecord(1, 1, ShardRecord.Phase.LIVE, "h", 0, 0, 0, 0, snapshot, List.of()))
                 .toList();
-        return CopyWay.of(Way.AUTO, new PsyncOffer(verdict, "why"), renamed, records)
+        return CopyWay.of(wanted, new PsyncOffer(verdict, "why"), renamed, records)
                 .kind();
     }
 
@@ -25,6 +29,14 @@ class CopyWayTest {
         assertThat(way(PsyncOffer.Verdict.UNKNOWN, false)).isEqualTo(CopyWay.Kind.REPLICA);
         assertThat(way(PsyncOffer.Verdict.UNKNOWN, false, "keywise", "7")).isEqualTo(CopyWay.Kind.REPLICA);
         assertThat(way(PsyncOffer.Verdict.UNKNOWN, false, "keywise")).isEqualTo(CopyWay.Kind.KEYWISE);
+    }
+
+    @Test
+    void theUserChooses() {
+        assertThat(way(Way.PSYNC, PsyncOffer.Verdict.REFUSED, false)).isEqualTo(CopyWay.Kind.PSYNC_REFUSED);
+        assertThat(way(Way.PSYNC, PsyncOffer.Verdict.NOT_READY, false, "keywise")).isEqualTo(CopyWay.Kind.REPLICA);
+        assertThat(way(Way.KEY_BY_KEY, PsyncOffer.Verdict.OFFERED, true)).isEqualTo(CopyWay.Kind.KEYWISE_CHOSEN);
+        assertThat(way(Way.KEY_BY_KEY, PsyncOffer.Verdict.OFFERED, false, "7")).isEqualTo(CopyWay.Kind.CHOSEN_TOO_LATE);
     }
 
     @Test

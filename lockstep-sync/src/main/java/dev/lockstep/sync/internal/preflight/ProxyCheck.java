@@ -1,0 +1,45 @@
+package dev.lockstep.sync.internal.preflight;
+
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.TopologyException;
+import dev.lockstep.topology.TopologyWatcher;
+import dev.lockstep.topology.internal.ProblemText;
+import java.time.Duration;
+
+/** Tells a proxy that passes on only commands for data from a server that cannot be reached, or that wants TLS. */
+final class ProxyCheck {
+
+    /** The user has waited for the whole timeout already. */
+    private static final Duration TIMEOUT = Duration.ofSeconds(3);
+
+    private ProxyCheck() {}
+
+    /**
+     * Connects as the client does, which gets along with such a proxy.
+     *
+     * @param failure of the attempt to connect as a copy does
+     * @throws SyncException if that works
+     */
+    static void refuseIfProxy(Deployment deployment, NetworkThreads threads, String side, TopologyException failure) {
+        if (deployment.mode() != Deployment.Mode.STANDALONE
+                || failure.kind() != TopologyException.Kind.UNREACHABLE
+                || ProblemText.isOutOfReach(failure.getMessage())) {
+            return;
+        }
+        Deployment brief = deployment.toBuilder().timeout(TIMEOUT).build();
+        try (TopologyWatcher watcher = TopologyWatcher.openLater(brief, threads.resources())) {
+            watcher.awaitPrimary();
+            Node primary = watcher.current().shards().get(0).primary();
+            if (primary != null && primary.info() == null) {
+                throw new SyncException(primary.address() + " of the " + side
+                        + " takes commands for data, but not INFO, as a proxy such as twemproxy or Envoy does; expected a"
+                        + " server. Give the address of the server or the cluster behind it");
+            }
+        } catch (TopologyException e) {
+            // It is no such proxy, and the first failure says more.
+        }
+    }
+}

@@ -1,0 +1,268 @@
+package dev.lockstep.sync;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import dev.lockstep.local.EndpointKind;
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalEndpoint;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NodeAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A start and a dry run wait for what they cannot check yet, know a refusal in any words, and find what will fail. */
+@Tag("long")
+class StartChecksIT {
+
+    private static final Duration BOUND = Duration.ofSeconds(60);
+
+    @TempDir
+    Path spool;
+
+    private SyncSettings between(String source, String target) {
+        return Sync.from(Deployment.parse(Copies.slow(source)))
+                .to(Deployment.parse(Copies.slow(target)))
+                .spool(spool);
+    }
+
+    private static String uri(Between proxy) {
+        return "redis://127.0.0.1:" + proxy.port();
+    }
+
+    private static List<String> obstacles(SyncSettings settings) throws InterruptedException {
+        return settings.preflight().obstacles().stream().map(Object::toString).toList();
+    }
+
+    private static <T> FutureTask<T> inBackground(FutureTask<T> task) {
+        Thread thread = new Thread(task);
+        thread.setDaemon(true);
+        thread.start();
+        return task;
+    }
+
+    @Test
+    void aCircleIsFoundAlthoughTheSourceIsLoading() throws Exception {
+        try (LocalDeployment a = LocalRedis.standalone().start();
+                LocalDeployment b = LocalRedis.standalone()
+                        .config("rdbcompression", "no")
+                        .config("key-load-delay", "10000")
+                        .config("loading-process-events-interval-bytes", "1024")
+                        .start()) {
+            Copies.fill(a, "key:", 300, 1_100);
+            Copies.inStep(between(a.uri(), b.uri()), BOUND).close();
+            Copies.fill(a, "later:", 50, 1);
+            b.primary().command("SAVE");
+            b.primary().kill();
+            FutureTask<Object> restart = inBackground(new FutureTask<>(b.primary()::restart, null));
+            SyncSettings back = between(b.uri(), a.uri()).spool(spool.resolve("back"));
+            FutureTask<List<String>> dryRun = new FutureTask<>(() -> obstacles(back));
+            await().atMost(BOUND)
+                    .pollInterval(Duration.ofMillis(10))
+                    .ignoreExceptions()
+                    .until(() -> String.valueOf(b.primary().command("INFO")).contains("\nloading:1"));
+            inBackground(dryRun);
+            assertThatThrownBy(() -> back.start().close()).hasMessageContaining("is itself a copy of the target");
+            assertThat(dryRun.get(60, TimeUnit.SECONDS)).anyMatch(text -> text.contains("is itself a copy"));
+            assertThat(Copies.count(a, "later:")).isEqualTo(50);
+            restart.get(60, TimeUnit.SECONDS);
+        }
+    }
+
+    @Test
+    void aBusyTargetIsAwaitedAndThenChecked() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone()
+                        .config("lua-time-limit", "1")
+                        .config("maxmemory", "100mb")
+                        .config("maxmemory-policy", "allkeys-lru")
+                        .start();
+                Writer script = new Writer(target)) {
+            FutureTask<Object> running = inBackground(new FutureTask<>(
+                    () -> {
+                        script.send("EVAL", "local t = redis.call('TIME')[1] while redis.call('TIME')[1] - t < 4 do end", "0");
+                        script.flush();
+                    },
+                    null));
+            await().atMost(BOUND)
+                    .pollInterval(Duration.ofMillis(10))
+                    .untilAsserted(() -> assertThatThrownBy(() -> target.primary().command("PING"))
+                            .hasMessageContaining("BUSY"));
+            SyncSettings impatient = Sync.from(Deployment.parse(Copies.slow(source.uri())))
+                    .to(Deployment.parse(target.uri() + "?timeout=2s"))
+                    .spool(spool);
+            assertThatThrownBy(() -> impatient.start().close()).hasMessageContaining("maxmemory-policy allkeys-lru");
+            running.get(60, TimeUnit.SECONDS);
+        }
+    }
+
+    @Test
+    void anErrorThatStaysIsARefusalWhateverItsWords() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone()
+                        .config("rename-command", "REPLCONF \"\"")
+                        .start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                Between service = new Between(
+                        source.primary().port(),
+                        () -> Between.AS_IT_IS,
+                        () -> arrived ->
+                                Between.AS_IT_IS.take(arrived).replace("unknown command", "Command disallowed"))) {
+            Copies.fill(source, "key:", 10, 1);
+            SyncSettings settings = between(uri(service), target.uri());
+            assertThatThrownBy(() -> settings.way(Way.PSYNC).start())
+                    .hasMessageContainingAll("Command disallowed", "--way psync");
+            assertThatThrownBy(Backup.of(Deployment.parse(Copies.slow(uri(service))), spool.resolve("backup"))::once)
+                    .hasMessageContainingAll("A backup needs PSYNC", "Command disallowed");
+            Copies.inStep(settings, BOUND).close();
+            assertThat(Copies.count(target, "key:")).isEqualTo(10);
+        }
+    }
+
+    @Test
+    void aProxyThatClosesTheConnectionAtACommandRefusesIt() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                LocalEndpoint proxy = LocalEndpoint.like(EndpointKind.ELASTICACHE)
+                        .closeAt("REPLCONF", "CLIENT TRACKING")
+                        .start(source.primary())) {
+            assertThat(between(proxy.uri(), target.uri()).preflight().toString())
+                    .contains("closes the connection when it gets REPLCONF", "Keyspace events tell");
+        }
+    }
+
+    @Test
+    void theUserChoosesTheWayButCannotWeakenACopyThatHasBegun() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            Copies.fill(source, "key:", 10, 1);
+            SyncSettings keyByKey = between(source.uri(), target.uri()).way(Way.KEY_BY_KEY);
+            Copies.inStep(keyByKey, BOUND).close();
+            assertThat(Copies.count(target, "key:")).isEqualTo(10);
+            assertThat(Copies.fullCopies(source.primaries())).isEqualTo("sync_full:0");
+
+            Copies.inStep(keyByKey.way(Way.PSYNC), BOUND).close();
+            assertThatThrownBy(keyByKey::start).hasMessageContaining("was begun by PSYNC");
+            assertThat(obstacles(keyByKey)).singleElement().asString().contains("was begun by PSYNC");
+        }
+    }
+
+    @Test
+    void eachNodeHasItsOwnNameOfPsync() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                Between service = new Between(
+                        source.primary().port(),
+                        () -> Between.both(Between.exchange("PSYNC", "NOSUC"), Between.exchange("xk7hu", "PSYNC")),
+                        () -> Between.AS_IT_IS)) {
+            SyncSettings settings = between(uri(service), target.uri()).psyncCommand("xk7ha");
+            assertThatThrownBy(settings.psyncCommand(new NodeAddress("127.0.0.1", 1), "xk7hu")::start)
+                    .hasMessageContaining("--psync-command-at")
+                    .hasMessageNotContaining("xk7");
+            Copies.inStep(settings.psyncCommand(new NodeAddress("127.0.0.1", service.port()), "xk7hu"), BOUND)
+                    .close();
+            assertThat(Copies.fullCopies(source.primaries())).isEqualTo("sync_full:1");
+        }
+    }
+
+    @Test
+    void whatWouldMakeTheCutOverFailIsFoundFirst() throws InterruptedException {
+        Releases.assumeRedis7("6.2 cannot take one subcommand from a user");
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                LocalEndpoint uncounted = LocalEndpoint.like(EndpointKind.ELASTICACHE)
+                        .refuse("INFO COMMANDSTATS")
+                        .withoutInfo("rdb_changes_since_last_save")
+                        .start(source.primary())) {
+            Copies.fill(source, "key:", 10, 1);
+            SyncSettings plain = between(source.uri(), target.uri()).way(Way.KEY_BY_KEY);
+            SyncSettings cutOver = plain.endsByCutOver(true);
+            assertThat(cutOver.preflight().toString()).contains("can pause writes", "can read the target");
+            assertThat(String.valueOf(source.primary().command("INFO", "commandstats")))
+                    .as("each CLIENT PAUSE has failed, so none has paused a client")
+                    .containsPattern("cmdstat_client.pause:calls=(\\d+),.*failed_calls=\\1\\b");
+
+            source.primary().command("ACL", "SETUSER", "default", "-client|pause");
+            assertThat(obstacles(cutOver)).singleElement().asString().contains("--writes-stopped", "cut-over --to");
+            assertThatThrownBy(cutOver::start).hasMessageContaining("cannot pause writes");
+            assertThat(target.primary().command("DBSIZE")).isEqualTo(0L);
+            assertThat(plain.preflight().toString()).contains("will tell you when to stop the writers");
+            assertThat(obstacles(cutOver.writesStopped(true))).isEmpty();
+            assertThat(obstacles(between(uncounted.uri(), target.uri())
+                            .endsByCutOver(true)
+                            .writesStopped(true)))
+                    .singleElement()
+                    .asString()
+                    .contains("INFO commandstats");
+
+            target.primary().command("ACL", "SETUSER", "default", "-type", "-client|tracking");
+            Preflight found = cutOver.writesStopped(true).preflight();
+            assertThat(found.obstacles()).singleElement().asString().contains("the comparison may not call type");
+            assertThat(found.toString()).contains("does not report its changes");
+        }
+    }
+
+    @Test
+    void aTargetThatCannotTakeTheCopyFails() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment cluster =
+                        LocalRedis.cluster().shards(1).replicas(0).start();
+                LocalDeployment single = LocalRedis.standalone().start();
+                LocalEndpoint noRestore = LocalEndpoint.like(EndpointKind.ELASTICACHE)
+                        .refuse("RESTORE")
+                        .start(single.primary());
+                LocalEndpoint hiding = LocalEndpoint.like(EndpointKind.ELASTICACHE)
+                        .info("redis_mode", "standalone")
+                        .info("server_mode", "standalone")
+                        .start(cluster.primary());
+                LocalEndpoint twemproxy =
+                        LocalEndpoint.like(EndpointKind.TWEMPROXY).start(single.primary())) {
+            Copies.fill(source, "key:", 10, 1);
+            assertThat(obstacles(between(source.uri(), noRestore.uri()).way(Way.KEY_BY_KEY)))
+                    .singleElement()
+                    .asString()
+                    .contains("refuses RESTORE");
+
+            SyncSettings toHidden = between(source.uri(), hiding.uri());
+            assertThat(obstacles(toHidden)).singleElement().asString().contains("CROSSSLOT", "--way key-by-key");
+            assertThatThrownBy(toHidden::start).hasMessageContaining("looks like one server");
+
+            assertThatThrownBy(Sync.from(Deployment.parse(source.uri()))
+                            .to(Deployment.parse(twemproxy.uri() + "?timeout=1s"))::preflight)
+                    .hasMessageContaining("as a proxy such as twemproxy")
+                    .hasMessageNotContaining("TLS");
+
+            cluster.primary().command("CLUSTER", "DELSLOTS", "9000");
+            SyncSettings toPart = between(source.uri(), cluster.uri());
+            assertThat(obstacles(toPart)).singleElement().asString().contains("serves the slots 9000");
+            assertThatThrownBy(toPart::start)
+                    .isInstanceOfSatisfying(
+                            SyncException.class,
+                            e -> assertThat(e.serverWasNotReady()).isTrue());
+        }
+    }
+
+    @Test
+    void aLibraryThatANamedCopyMayNotReplaceFails() throws InterruptedException {
+        Releases.assumeRedis7("6.2 has no functions");
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            String library = "#!lua name=shop\nredis.register_function('f', function() return %d end)";
+            source.primary().command("FUNCTION", "LOAD", library.formatted(1));
+            target.primary().command("FUNCTION", "LOAD", library.formatted(2));
+            assertThat(obstacles(between(source.uri(), target.uri())
+                            .way(Way.KEY_BY_KEY)
+                            .copyName("a")))
+                    .singleElement()
+                    .asString()
+                    .contains("library 'shop' with other code");
+        }
+    }
+}
