@@ -4,20 +4,27 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.AppenderBase;
 import dev.lockstep.local.EndpointKind;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalEndpoint;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import dev.lockstep.sync.internal.preflight.Waiting;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.LoggerFactory;
 
 /** A start and a dry run wait for what they cannot check yet, know a refusal in any words, and find what will fail. */
 @Tag("long")
@@ -53,22 +60,24 @@ class StartChecksIT {
     void aCircleIsFoundAlthoughTheSourceIsLoading() throws Exception {
         try (LocalDeployment a = LocalRedis.standalone().start();
                 LocalDeployment b = LocalRedis.standalone()
+                        .config("appendonly", "no")
                         .config("rdbcompression", "no")
                         .config("key-load-delay", "10000")
                         .config("loading-process-events-interval-bytes", "1024")
                         .start()) {
+            LocalServer restarted = b.primary();
             Copies.fill(a, "key:", 300, 1_100);
             Copies.inStep(between(a.uri(), b.uri()), BOUND).close();
             Copies.fill(a, "later:", 50, 1);
-            b.primary().command("SAVE");
-            b.primary().kill();
-            FutureTask<Object> restart = inBackground(new FutureTask<>(b.primary()::restart, null));
+            restarted.command("SAVE");
             SyncSettings back = between(b.uri(), a.uri()).spool(spool.resolve("back"));
+            restarted.kill();
+            FutureTask<Object> restart = inBackground(new FutureTask<>(restarted::restart, null));
             FutureTask<List<String>> dryRun = new FutureTask<>(() -> obstacles(back));
             await().atMost(BOUND)
                     .pollInterval(Duration.ofMillis(10))
                     .ignoreExceptions()
-                    .until(() -> String.valueOf(b.primary().command("INFO")).contains("\nloading:1"));
+                    .until(() -> String.valueOf(restarted.command("INFO")).contains("\nloading:1"));
             inBackground(dryRun);
             assertThatThrownBy(() -> back.start().close()).hasMessageContaining("is itself a copy of the target");
             assertThat(dryRun.get(60, TimeUnit.SECONDS)).anyMatch(text -> text.contains("is itself a copy"));
@@ -79,28 +88,39 @@ class StartChecksIT {
 
     @Test
     void aBusyTargetIsAwaitedAndThenChecked() throws Exception {
+        List<String> told = new CopyOnWriteArrayList<>();
+        AppenderBase<ILoggingEvent> log = new AppenderBase<>() {
+            @Override
+            protected void append(ILoggingEvent event) {
+                told.add(event.getFormattedMessage());
+            }
+        };
+        log.start();
+        Logger logger = (Logger) LoggerFactory.getLogger(Waiting.class);
+        logger.addAppender(log);
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone()
                         .config("lua-time-limit", "1")
                         .config("maxmemory", "100mb")
                         .config("maxmemory-policy", "allkeys-lru")
-                        .start();
-                Writer script = new Writer(target)) {
-            FutureTask<Object> running = inBackground(new FutureTask<>(
-                    () -> {
-                        script.send("EVAL", "local t = redis.call('TIME')[1] while redis.call('TIME')[1] - t < 4 do end", "0");
-                        script.flush();
-                    },
-                    null));
-            await().atMost(BOUND)
-                    .pollInterval(Duration.ofMillis(10))
-                    .untilAsserted(() -> assertThatThrownBy(() -> target.primary().command("PING"))
-                            .hasMessageContaining("BUSY"));
-            SyncSettings impatient = Sync.from(Deployment.parse(Copies.slow(source.uri())))
+                        .start()) {
+            SyncSettings settings = Sync.from(Deployment.parse(Copies.slow(source.uri())))
                     .to(Deployment.parse(target.uri() + "?timeout=2s"))
                     .spool(spool);
-            assertThatThrownBy(() -> impatient.start().close()).hasMessageContaining("maxmemory-policy allkeys-lru");
-            running.get(60, TimeUnit.SECONDS);
+            LocalServer busy = target.primary();
+            inBackground(new FutureTask<>(() -> busy.command("EVAL", "while true do end", "0")));
+            await().atMost(BOUND)
+                    .untilAsserted(
+                            () -> assertThatThrownBy(() -> busy.command("PING")).hasMessageContaining("BUSY"));
+            FutureTask<Sync> start = inBackground(new FutureTask<>(settings::start));
+            await().atMost(BOUND)
+                    .until(() ->
+                            told.stream().anyMatch(line -> line.contains(":" + busy.port()) && line.contains("BUSY")));
+            busy.command("SCRIPT", "KILL");
+            assertThatThrownBy(() -> start.get(60, TimeUnit.SECONDS).close())
+                    .hasMessageContaining("maxmemory-policy allkeys-lru");
+        } finally {
+            logger.detachAppender(log);
         }
     }
 

@@ -131,6 +131,7 @@ public final class DryRun {
                             lost)
                     .ifPresent(findings::add);
         }
+        findings.addAll(start.cutOverMarks());
         findings.addAll(sourceSide.besideOthers(targetSide, options.selection));
         // The keys of a shared target may all belong to other copies.
         if (!own().isNamed()

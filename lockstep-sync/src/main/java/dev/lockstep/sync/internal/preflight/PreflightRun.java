@@ -10,12 +10,14 @@ import dev.lockstep.sync.internal.key.KeyMap;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
+import dev.lockstep.sync.internal.outlet.CutOverMark;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.source.KeyConflicts;
 import dev.lockstep.sync.internal.source.PsyncOffer;
 import dev.lockstep.sync.internal.source.SourceChecks;
+import dev.lockstep.sync.internal.trouble.ErrorReplyException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
@@ -193,8 +195,18 @@ public final class PreflightRun {
         return List.of(new Finding(Weight.OK, "No two keys of the source become one", ""));
     }
 
+    /** Finds that a cut-over has handed the target to the application. */
+    List<Finding> cutOverMarks() throws RetryLaterException, InterruptedException {
+        try (ServerConnection probe = target.probe(target.primaries().get(0))) {
+            String objection = CutOverMark.objection(CutOverMark.read(probe), options);
+            return objection == null ? List.of() : List.of(new Finding(Weight.FAILS, objection, ""));
+        } catch (ErrorReplyException e) {
+            return List.of(new Finding(Weight.FAILS, String.valueOf(e.getMessage()), ""));
+        }
+    }
+
     /**
-     * Refuses a source that is itself a copy of the target, and a target in which another copy is in the way. Call {@link #require}
+     * Refuses a source that is itself a copy of the target, and a target in which another copy or a cut-over is in the way. Call {@link #require}
      * first.
      *
      * @return the source
@@ -202,6 +214,7 @@ public final class PreflightRun {
     public KnownDeployment checkOtherCopies() throws InterruptedException {
         KnownDeployment sourceSide = atSource(() -> KnownDeployment.read(source, sources, OwnKeys.UNNAMED));
         KnownDeployment targetSide = atTarget(() -> KnownDeployment.read(target, targets, own()));
+        refuse(atTarget(this::cutOverMarks));
         refuse(sourceSide.besideOthers(targetSide, options.selection));
         if (options.way == Way.KEY_BY_KEY && sourceSide.isSourceOf(targetSide.storedRecord())) {
             Finding obstacle = way(offerNow(), targetSide.storedRecord()).obstacle(own());

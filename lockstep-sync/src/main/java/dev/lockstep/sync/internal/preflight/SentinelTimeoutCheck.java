@@ -91,11 +91,12 @@ final class SentinelTimeoutCheck {
         }
         anyAnswered = true;
         if (Long.parseLong(millis) < LEAST_MILLIS) {
-            throw new OperatorNeededException("Sentinel " + sentinel.node()
-                    + " would replace a primary whose writes are paused, since it takes"
-                    + " one for dead after " + millis + " ms; expected at least " + LEAST_MILLIS
-                    + ". Set it on each sentinel first, and back later: SENTINEL SET " + name
-                    + " down-after-milliseconds 30000");
+            throw new OperatorNeededException(
+                    "Sentinel " + sentinel.node()
+                            + " would replace a primary whose writes are paused, since it takes"
+                            + " one for dead after " + millis + " ms; expected at least " + LEAST_MILLIS
+                            + ". Set it on each sentinel first, and back later: SENTINEL SET " + name
+                            + " down-after-milliseconds 30000. Or stop the writers yourself, with lockstep cut-over --no-pause");
         }
         for (Reply other : ask(sentinel, "SENTINELS").elements()) {
             String host = other.field("ip").string();

@@ -34,7 +34,8 @@ class CopyWayTest {
     @Test
     void theUserChooses() {
         assertThat(way(Way.PSYNC, PsyncOffer.Verdict.REFUSED, false)).isEqualTo(CopyWay.Kind.PSYNC_REFUSED);
-        assertThat(way(Way.PSYNC, PsyncOffer.Verdict.NOT_READY, false, "keywise")).isEqualTo(CopyWay.Kind.REPLICA);
+        assertThat(way(Way.PSYNC, PsyncOffer.Verdict.NOT_READY, false, "keywise"))
+                .isEqualTo(CopyWay.Kind.REPLICA);
         assertThat(way(Way.KEY_BY_KEY, PsyncOffer.Verdict.OFFERED, true)).isEqualTo(CopyWay.Kind.KEYWISE_CHOSEN);
         assertThat(way(Way.KEY_BY_KEY, PsyncOffer.Verdict.OFFERED, false, "7")).isEqualTo(CopyWay.Kind.CHOSEN_TOO_LATE);
     }
