@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.StuckKeys;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.source.DumpCost;
+import dev.lockstep.sync.internal.source.WholeValues;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.ArrayList;
@@ -15,7 +16,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -25,12 +25,6 @@ final class KeyCopier {
 
     /** The values of one pipeline wait in the source's output buffer, so their size is limited. */
     private static final long PIPELINE_BYTES = 4 << 20;
-
-    /** The most that sync rewrites in memory, and that a server takes in one argument by default. */
-    private static final long MOST_BYTES = 512L << 20;
-
-    /** A value is in the heap several times on its way. */
-    private static final int COPIES_OF_A_VALUE = 6;
 
     /** The size that is assumed of a key if the source does not report it. */
     private static final long UNKNOWN_BYTES = 128 << 10;
@@ -209,19 +203,8 @@ final class KeyCopier {
     }
 
     private void checkFits(DatabaseKey key, long size) {
-        long most = Math.min(MOST_BYTES, setup.heapBytes() / COPIES_OF_A_VALUE);
-        if (size > most) {
-            throw new OperatorNeededException(String.format(
-                    Locale.ROOT,
-                    "The %s takes %,d MiB at the source. A copy key by key reads each value as a whole, up to %,d MiB. %s it"
-                            + " out with --exclude",
-                    key,
-                    size >> 20,
-                    most >> 20,
-                    size > MOST_BYTES
-                            ? "Split it, or leave"
-                            : "Give Java a heap of " + (((size * COPIES_OF_A_VALUE) >> 30) + 1)
-                                    + " GiB (-Xmx), or leave"));
+        if (size > WholeValues.mostBytes(setup.heapBytes())) {
+            throw new OperatorNeededException(WholeValues.tooLarge(key, size, setup.heapBytes()));
         }
     }
 

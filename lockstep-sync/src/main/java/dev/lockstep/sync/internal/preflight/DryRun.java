@@ -111,7 +111,9 @@ public final class DryRun {
                 options.existing,
                 way.isKeywise()));
         if (way.isKeywise()) {
-            findings.add(way.warning(ChangeDetection.offeredBy(source, primaries)));
+            ChangeDetection detection = ChangeDetection.offeredBy(source, primaries);
+            findings.add(way.warning(detection));
+            findings.addAll(HotKeyCheck.run(source, primaries, detection, options.selection.atSource()));
             sources.forEach(server -> findings.addAll(KeywiseChecks.of(server)));
             findings.addAll(LargeKeys.find(
                     source,
