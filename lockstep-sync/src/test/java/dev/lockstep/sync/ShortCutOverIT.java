@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -41,7 +42,7 @@ class ShortCutOverIT {
     @TempDir
     Path spool;
 
-    private final List<String> told = new ArrayList<>();
+    private final List<String> told = new CopyOnWriteArrayList<>();
     private final List<VerifyResult> results = new ArrayList<>();
 
     /** Runs the action each time the cut-over tells a line that begins with these words. */
@@ -67,6 +68,14 @@ class ShortCutOverIT {
             calls += line.find() ? Long.parseLong(line.group(1)) : 0;
         }
         return calls;
+    }
+
+    /** A cut-over first asks whether it may pause, with a CLIENT PAUSE that fails. */
+    private static void assertNeverPaused(LocalDeployment source) {
+        assertThat(String.valueOf(source.primary().command("INFO", "commandstats"))
+                        .lines())
+                .filteredOn(line -> line.contains("pause"))
+                .allMatch(line -> line.matches(".*:calls=(\\d+),.*failed_calls=\\1"));
     }
 
     private static LocalDeployment start(String kind) {
@@ -186,8 +195,7 @@ class ShortCutOverIT {
             assertThatThrownBy(() -> cutOver(sync, source, target, COMPARING, () -> swap(source, target)))
                     .isInstanceOf(SyncException.class)
                     .hasMessageContainingAll("began 3 times", "No write was paused", "--compare-paused");
-            assertThat(String.valueOf(source.primary().command("INFO", "commandstats")))
-                    .doesNotContain("pause");
+            assertNeverPaused(source);
         }
     }
 
@@ -235,16 +243,47 @@ class ShortCutOverIT {
             assertThatThrownBy(() -> sync.cutOver(HOLD, verify.liveProof(results::add), told::add))
                     .isInstanceOf(SyncException.class)
                     .hasMessageContainingAll("Keys change faster", "No write was paused", "--compare-paused");
-            assertThat(String.valueOf(source.primary().command("INFO", "commandstats")))
-                    .doesNotContain("pause");
+            assertNeverPaused(source);
+            assertThat(told).contains("Comparing the keys that have changed: 1 of 1 left in this round ...");
         }
+    }
+
+    /** Only the comparison is far from the source. The key changes each time that it is read. */
+    @Test
+    void aLargeHotKeyIsNoObstacleAtADistance() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone().links(true).start();
+                LocalDeployment target = start("standalone");
+                Between far = new Between(
+                        source.primary().port(), () -> arrived -> changing(arrived, source), () -> Between.AS_IT_IS)) {
+            source.primary()
+                    .command("EVAL", "for i = 1, 100000 do redis.call('ZADD', 'hot', i, 'player:' .. i) end", "0");
+            source.distance(Duration.ofMillis(150));
+            Deployment to = Deployment.parse(target.uri() + Copies.SLOW);
+            Deployment near =
+                    Deployment.parse("redis://127.0.0.1:" + source.primary().directPort() + Copies.SLOW);
+            try (Sync sync = Sync.from(near).to(to).spool(spool).start()) {
+                Verify verify = Verify.between(Deployment.parse("redis://127.0.0.1:" + far.port() + Copies.SLOW), to);
+                assertThat(sync.cutOver(HOLD, verify.liveProof(results::add), told::add)
+                                .done())
+                        .as(results::toString)
+                        .isTrue();
+            }
+        }
+    }
+
+    private String changing(StringBuilder arrived, LocalDeployment source) {
+        String request = Between.AS_IT_IS.take(arrived);
+        if (request.contains("ZCARD") && told.stream().noneMatch(line -> line.startsWith(PAUSING))) {
+            source.primary().command("ZINCRBY", "hot", "1", "player:7");
+        }
+        return request;
     }
 
     private static String delayed(StringBuilder arrived, LocalDeployment source) {
         String request = Between.AS_IT_IS.take(arrived);
         if (request.contains("TYPE\r\n$3\r\nhot")) {
             source.primary().command("INCR", "hot");
-            Awaitility.await().pollDelay(Duration.ofMillis(2_050)).until(() -> true);
+            Awaitility.await().pollDelay(Duration.ofMillis(2_500)).until(() -> true);
         }
         return request;
     }
@@ -287,8 +326,7 @@ class ShortCutOverIT {
                 assertThat(end.held()).isZero();
             }
             assertThat(Contents.of(target, 1, 0)).isEqualTo(Contents.of(source, 1, 0));
-            assertThat(String.valueOf(source.primary().command("INFO", "commandstats")))
-                    .doesNotContain("pause");
+            assertNeverPaused(source);
         }
     }
 

@@ -2,6 +2,7 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.KeyMap;
+import dev.lockstep.sync.internal.server.Distance;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -40,6 +41,11 @@ record BothSides(SideReader source, List<SideReader> merged, SideReader target, 
             }
         }
         return states;
+    }
+
+    /** The distance of the farther side. */
+    Distance distance() {
+        return source.distance().max(target.distance());
     }
 
     /** The keys that the source does not have. */

@@ -12,6 +12,7 @@ final class ElementHasher {
     private final ElementSink elements;
     private boolean positioned;
     private long position;
+    private long bytes;
 
     ElementHasher(HashKey key, ElementSink elements) {
         this.name = key.hash();
@@ -20,6 +21,7 @@ final class ElementHasher {
     }
 
     ElementHasher name(ByteBuffer piece) {
+        bytes += piece.remaining();
         name.add(piece.remaining());
         name.add(piece);
         return this;
@@ -33,6 +35,7 @@ final class ElementHasher {
     }
 
     ElementHasher body(ByteBuffer piece) {
+        bytes += piece.remaining();
         body.add(piece.remaining());
         body.add(piece);
         return this;
@@ -41,6 +44,11 @@ final class ElementHasher {
     ElementHasher body(long number) {
         body.add(number);
         return this;
+    }
+
+    /** How many bytes the names and bodies have had so far. */
+    long bytes() {
+        return bytes;
     }
 
     void delivered(long times) {

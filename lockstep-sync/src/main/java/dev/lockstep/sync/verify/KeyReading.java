@@ -22,10 +22,6 @@ final class KeyReading<E extends ElementSink> {
     /** How many elements one reading deduplicates. */
     private static final int SHARE = 200_000;
 
-    private static final long SHORT = 64;
-    /** The assumed size of an element if the server does not report sizes. Pages then have few elements. */
-    private static final long ELEMENT_BYTES = 4 << 10;
-
     private final byte[] key;
     private final HashKey hashKey;
     private final Function<HashKey, E> sinks;
@@ -74,7 +70,7 @@ final class KeyReading<E extends ElementSink> {
     }
 
     /** The next commands, once the previous ones are answered; empty when everything was read. */
-    List<ReadCommand> next(ServerTraits traits) {
+    List<ReadCommand> next(ServerTraits traits, Allowance allowed) {
         if (type == null) {
             relative = !traits.absoluteExpiry();
             return List.of(
@@ -96,25 +92,25 @@ final class KeyReading<E extends ElementSink> {
                 return List.of();
             }
         }
-        List<ReadCommand> commands = content.next();
+        List<ReadCommand> commands = content.next(allowed);
         if (!commands.isEmpty()) {
             return commands;
         }
         if (shares == 0 && content.mayHaveDuplicates()) {
             shares = (int) Math.min(Integer.MAX_VALUE, 1 + length / SHARE);
             elements = sinks.apply(hashKey);
-            return readNextShare(traits);
+            return readNextShare(traits, allowed);
         }
         if (share + 1 < shares) {
             share++;
-            return readNextShare(traits);
+            return readNextShare(traits, allowed);
         }
         return List.of();
     }
 
-    private List<ReadCommand> readNextShare(ServerTraits traits) {
+    private List<ReadCommand> readNextShare(ServerTraits traits, Allowance allowed) {
         content = content(String.valueOf(type), traits, new Distinct(elements, share, shares));
-        return content.next();
+        return content.next(allowed);
     }
 
     private List<ReadCommand> sizes(String typeName) {
@@ -130,10 +126,10 @@ final class KeyReading<E extends ElementSink> {
     }
 
     private Content content(String typeName, ServerTraits traits, ElementSink sink) {
-        Size size = new Size(length, bytes > 0 ? bytes : Math.max(1, length) * ELEMENT_BYTES);
+        Size size = Size.of(length, bytes);
         ElementHasher to = new ElementHasher(hashKey, sink);
         return switch (typeName) {
-            case "string" -> new StringContent(key, size, to);
+            case "string" -> new StringContent(key, to);
             case "list" -> new OrderedContent(key, false, size, to);
             case "set" -> new UnorderedContent(key, false, false, size, to);
             case "hash" -> new UnorderedContent(key, true, traits.fieldExpiry(), size, to);
@@ -171,9 +167,8 @@ final class KeyReading<E extends ElementSink> {
         expires = relative ? Expiry.in(expiry, before, after) : Expiry.at(expiry);
     }
 
-    /** The estimated size of the next replies. */
-    long expectedBytes() {
-        return content == null ? SHORT : content.expectedBytes();
+    Size size() {
+        return content == null ? Size.NONE : content.size();
     }
 
     /** How many elements were read; bytes for a string. */

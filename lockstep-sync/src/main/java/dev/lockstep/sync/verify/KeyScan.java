@@ -2,6 +2,7 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.server.RateLimiter;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
@@ -13,21 +14,13 @@ import java.util.Objects;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
-import java.util.concurrent.Semaphore;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 
-/** Passes all keys of one database of one side to several threads, page by page, while slots may move. */
+/** Passes all keys of one database of one side to several threads, batch by batch, while slots may move. */
 final class KeyScan {
     /* Each SCAN covers one server. Both miss a key that moves from a server not yet scanned that far to one already scanned. So the
      * slots that have moved since the beginning, or are moving, are scanned again until a pass sees no move. */
 
-    /** Takes keys, on any of several threads. */
-    interface Pages {
-        void take(List<byte[]> keys) throws InterruptedException;
-    }
-
-    private static final int IN_FLIGHT = 6;
     private static final long PAUSE_MILLIS = 250;
 
     private final Side side;
@@ -46,14 +39,19 @@ final class KeyScan {
         this.threads = threads;
     }
 
-    /** Scans all keys. Returns the slots in which keys may have been missed, usually none. */
-    BitSet run(Pages pages) throws InterruptedException {
+    /**
+     * Scans all keys. Returns the slots in which keys may have been missed, usually none.
+     *
+     * @param distance of the servers that the work reads
+     */
+    BitSet run(Distance distance, Batches.Work work) throws InterruptedException {
         if (!side.has(database)) {
             return new BitSet();
         }
         SideFacts facts = new SideFacts(side);
+        Batches batches = new Batches(threads, distance);
         String[] owners = side.owners();
-        scan(SlotSets.all(), pages);
+        scan(SlotSets.all(), batches, work);
         long since = side.clock().getAsLong();
         while (true) {
             String[] now = side.owners();
@@ -68,29 +66,15 @@ final class KeyScan {
             }
             Thread.sleep(PAUSE_MILLIS);
             owners = side.owners();
-            scan(moved, pages);
+            scan(moved, batches, work);
         }
     }
 
-    private void scan(BitSet slots, Pages pages) throws InterruptedException {
-        Semaphore inFlight = new Semaphore(IN_FLIGHT);
-        AtomicReference<Throwable> failure = new AtomicReference<>();
+    private void scan(BitSet slots, Batches batches, Batches.Work work) throws InterruptedException {
         List<Future<?>> scans = new ArrayList<>();
         for (String shard : side.shards()) {
             scans.add(threads.submit(() -> {
-                scan(new ShardScan(side, shard, database, filter.match()), slots, page -> {
-                    inFlight.acquire();
-                    threads.execute(() -> {
-                        try {
-                            pages.take(page);
-                        } catch (InterruptedException | RuntimeException | Error e) {
-                            failure.compareAndSet(null, e);
-                        } finally {
-                            inFlight.release();
-                        }
-                    });
-                    rethrow(failure);
-                });
+                scan(new ShardScan(side, shard, database, filter.match()), slots, batches, work);
                 return null;
             }));
         }
@@ -98,33 +82,22 @@ final class KeyScan {
             try {
                 scan.get();
             } catch (ExecutionException e) {
-                failure.compareAndSet(null, e.getCause());
+                batches.fail(Objects.requireNonNullElse(e.getCause(), e));
             }
         }
-        inFlight.acquire(IN_FLIGHT);
-        rethrow(failure);
+        batches.await();
     }
 
-    private void scan(ShardScan scan, BitSet slots, Pages pages) throws InterruptedException {
+    private void scan(ShardScan scan, BitSet slots, Batches batches, Batches.Work work) throws InterruptedException {
         boolean all = slots.cardinality() == KeySlot.COUNT;
         for (List<byte[]> keys = scan.next(); keys != null; keys = scan.next()) {
             List<byte[]> page = keys.stream()
                     .filter(key -> filter.takes(key) && (all || slots.get(KeySlot.of(key))))
                     .toList();
-            if (!page.isEmpty()) {
-                rate.take(page.size());
-                pages.take(page);
+            for (List<byte[]> batch : Batches.cut(page)) {
+                rate.take(batch.size());
+                batches.begin(batch, work);
             }
-        }
-    }
-
-    private static void rethrow(AtomicReference<Throwable> failure) throws InterruptedException {
-        Throwable why = failure.get();
-        if (why instanceof InterruptedException) {
-            throw new InterruptedException("Stopped");
-        }
-        if (why != null) {
-            throw Background.failure(why);
         }
     }
 

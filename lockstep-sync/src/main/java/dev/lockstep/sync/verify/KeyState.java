@@ -10,13 +10,19 @@ import java.util.Set;
  * @param content the digest of its value
  * @param readAt what the server's clock said in milliseconds
  * @param steady whether it could be read as a whole: false if it kept changing its type or its node meanwhile
+ * @param size about how large its value is
  */
-record KeyState(String type, Expiry expiry, ValueDigest content, long readAt, boolean steady) {
+record KeyState(String type, Expiry expiry, ValueDigest content, long readAt, boolean steady, Size size) {
 
     static final String NONE = "none";
 
     boolean isAbsent() {
         return type.equals(NONE);
+    }
+
+    /** Whether these readings fail to show that the two sides of a key are equal. */
+    static boolean mayDiffer(KeyState source, KeyState target) {
+        return !source.steady || !target.steady || !differences(source, target).isEmpty();
     }
 
     /** How the two sides of a key differ. A key that is missing on one side because it has expired there does not differ. */

@@ -32,6 +32,8 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
             Math.min(256L << 20, Runtime.getRuntime().maxMemory() / 8);
     /** The wait between two rounds during the first scan. Without it, a key that always changes would be read without end. */
     private static final long REST_MILLIS = 250;
+    /** While it only keeps up, large keys rest so many times as long as the round that read them took. */
+    private static final int REST_OF_LARGE_KEYS = 20;
     /** Nothing lags in the pause, so a difference need not last long. */
     private static final Duration PATIENCE_IN_PAUSE = Duration.ofSeconds(1);
 
@@ -39,20 +41,29 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     private final VerifySettings settings;
     private final TouchedKeys touched;
     private final Consumer<VerifyResult> results;
+    private final Consumer<String> steps;
+    private final ProgressLines progress;
     private final MarkedKeys marks;
     private final TargetChanges targetChanges;
     /** Each database in which the target has had keys, or the source has changed one. */
     private final Set<Integer> databases = new TreeSet<>();
 
+    /** The keys that were large when a round read them last, as the source names them. */
+    private final Set<DatabaseKey> large = new HashSet<>();
+
     private final AtomicLong reported = new AtomicLong();
+    private long largeRestUntil;
+    private @Nullable VerifyResult last;
 
     /** Connects to both sides. */
-    LiveComparison(VerifySettings settings, TouchedKeys touched, Consumer<VerifyResult> results)
+    LiveComparison(VerifySettings settings, TouchedKeys touched, Consumer<VerifyResult> results, Consumer<String> steps)
             throws InterruptedException {
-        this.run = VerifyRun.open(settings);
-        this.settings = settings;
+        this.progress = new ProgressLines(steps, System::nanoTime);
+        this.settings = settings.alsoTelling(progress);
+        this.run = VerifyRun.open(this.settings);
         this.touched = touched;
         this.results = results;
+        this.steps = steps;
         this.marks = new MarkedKeys(key -> settings.sourceName(key) != null, MOST_BYTES);
         this.targetChanges = new TargetChanges(
                 run.target(),
@@ -84,8 +95,7 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
         CountDownLatch scanned = new CountDownLatch(1);
         Future<?> rounds = run.inBackground(() -> {
             while (scanned.getCount() > 0) {
-                targetChanges.keepOpen();
-                round();
+                keepUp();
                 scanned.await(REST_MILLIS, TimeUnit.MILLISECONDS);
             }
             return true;
@@ -102,6 +112,20 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
         Background.join(rounds);
     }
 
+    @Override
+    public void keepUp() throws InterruptedException {
+        targetChanges.keepOpen();
+        Set<DatabaseKey> keys = takeMarked();
+        if (run.now() - largeRestUntil < 0) {
+            for (DatabaseKey key : large) {
+                if (keys.remove(key)) {
+                    markAgain(key.database(), key.bytes());
+                }
+            }
+        }
+        compare(keys, round -> {});
+    }
+
     private void postpone(int database, List<byte[]> keys) {
         if (marks.lostTrack() != null) {
             throw new SyncException("The rest of the scan would be in vain");
@@ -110,39 +134,50 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     }
 
     @Override
-    public boolean narrow() throws InterruptedException {
+    public boolean narrow(boolean pauses) throws InterruptedException {
         Narrowing narrowing = new Narrowing();
         while (marks.lostTrack() == null) {
             long begun = run.now();
             targetChanges.awaitAll();
-            Round round = round();
+            long reportedBefore = reported.get();
+            Round round = compare(takeMarked(), progress::onRound);
             long took = run.now() - begun;
-            Narrowing.Next next = marks.hasOverflowed() ? Narrowing.Next.GIVE_UP : narrowing.after(took);
+            Narrowing.Next next =
+                    marks.hasOverflowed() ? Narrowing.Next.GIVE_UP : narrowing.after(took, run.distance());
             if (next == Narrowing.Next.PAUSE) {
                 break;
             }
             if (next == Narrowing.Next.GIVE_UP) {
-                return giveUp(round, Duration.ofNanos(took));
+                if (isDifferent(round, reported.get() - reportedBefore)) {
+                    return false;
+                }
+                if (pauses || marks.hasOverflowed()) {
+                    throw new SyncException(narrowing.complaint(round, Duration.ofNanos(took), marks.hasOverflowed()));
+                }
+                steps.accept(Narrowing.warning(round, Duration.ofNanos(took)));
+                break;
             }
         }
         return true;
     }
 
-    /** The rounds are long if many keys change, but also if many differ. An ordinary comparison tells these cases apart. */
-    private boolean giveUp(Round last, Duration took) throws InterruptedException {
-        if (last.unequal() > 2 * last.reported()) {
+    /**
+     * The rounds are long if many keys change, but also if many differ. An ordinary comparison tells these cases apart.
+     *
+     * @param changes how many the source reported during the round
+     */
+    private boolean isDifferent(Round round, long changes) throws InterruptedException {
+        // A copy key by key reports a large key seldom, however often it changes.
+        long unequal = round.unequal().values().stream().mapToLong(List::size).sum()
+                - round.largeKeys().size();
+        if (unequal > 2 * changes) {
             VerifyResult result = VerifyRun.compare(settings);
             if (result.verdict() == VerifyResult.Verdict.DIFFERENT) {
                 results.accept(result);
-                return false;
+                return true;
             }
         }
-        throw new SyncException("Keys change faster than they can be compared: the last " + last.keys() + " took "
-                + took.toMillis() + " ms"
-                + (marks.hasOverflowed() ? ", and more were waiting than fit into memory" : "")
-                + "; expected at most " + Narrowing.LONGEST.toMillis() + " ms. No write was paused, and the copy is"
-                + " unchanged. Try again when the application writes less, or add --compare-paused to compare"
-                + " everything while writes are paused");
+        return false;
     }
 
     @Override
@@ -152,37 +187,52 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
 
     @Override
     public boolean holds() throws InterruptedException {
+        progress.begin();
         Future<List<String>> functions = run.inBackground(run::functions);
         targetChanges.awaitAll();
-        Map<Integer, List<byte[]>> rest = marks.lostTrack() == null ? takeMarked() : Map.of();
-        for (Map.Entry<Integer, List<byte[]>> keys : rest.entrySet()) {
-            run.judge(keys.getKey(), run.unequal(keys.getKey(), keys.getValue()), PATIENCE_IN_PAUSE);
+        run.forgetVerdicts();
+        Round rest = compare(marks.lostTrack() == null ? takeMarked() : Set.of(), progress::onRound);
+        for (Map.Entry<Integer, List<byte[]>> keys : rest.unequal().entrySet()) {
+            run.judge(keys.getKey(), keys.getValue(), PATIENCE_IN_PAUSE);
         }
         String lost = marks.hasOverflowed() ? "more keys changed than fit into memory" : marks.lostTrack();
         if (lost != null) {
             throw new SyncException("The comparison no longer knows which keys have changed: " + lost
                     + ". The source takes writes again, and the copy is unchanged; start the cut-over again");
         }
-        VerifyResult result = run.result(Background.join(functions));
-        results.accept(result);
-        return result.verdict() == VerifyResult.Verdict.EQUAL;
+        last = run.result(Background.join(functions));
+        return last.verdict() == VerifyResult.Verdict.EQUAL;
     }
 
-    /** @param reported how many changes the source reported during the round */
-    private record Round(int keys, int unequal, long reported) {}
+    @Override
+    public void report() {
+        results.accept(Objects.requireNonNull(last, "The rest was not compared yet"));
+    }
 
-    private Round round() throws InterruptedException {
-        long before = reported.get();
-        int keys = 0;
-        int unequal = 0;
-        for (Map.Entry<Integer, List<byte[]>> marked : takeMarked().entrySet()) {
-            keys += marked.getValue().size();
-            for (byte[] key : run.unequal(marked.getKey(), marked.getValue())) {
-                markAgain(marked.getKey(), key);
-                unequal++;
-            }
+    /** Reads the keys, and marks those that differ again. */
+    private Round compare(Set<DatabaseKey> keys, Consumer<Round> meanwhile) throws InterruptedException {
+        long begun = run.now();
+        Round round = read(keys, meanwhile);
+        round.unequal().forEach((database, names) -> names.forEach(name -> markAgain(database, name)));
+        large.removeIf(keys::contains);
+        if (large.addAll(round.largeKeys())) {
+            largeRestUntil = run.now() + REST_OF_LARGE_KEYS * (run.now() - begun);
         }
-        return new Round(keys, unequal, reported.get() - before);
+        return round;
+    }
+
+    /** @param meanwhile is called on this thread, at the beginning and several times a second */
+    private Round read(Set<DatabaseKey> keys, Consumer<Round> meanwhile) throws InterruptedException {
+        Map<Integer, List<byte[]>> byDatabase = new TreeMap<>();
+        keys.forEach(key -> byDatabase
+                .computeIfAbsent(key.database(), any -> new ArrayList<>())
+                .add(key.bytes()));
+        Round round = new Round(keys.size());
+        Future<Round> reading = run.inBackground(() -> {
+            run.read(byDatabase, round);
+            return round;
+        });
+        return Background.join(reading, () -> meanwhile.accept(round));
     }
 
     /** Takes the source's database and name, and marks the key under those of the target. */
@@ -191,7 +241,7 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     }
 
     /** The marked keys of each selected database, as the source names them. */
-    private Map<Integer, List<byte[]>> takeMarked() throws InterruptedException {
+    private Set<DatabaseKey> takeMarked() throws InterruptedException {
         Set<DatabaseKey> taken = marks.take();
         if (taken.stream().anyMatch(key -> key.database() == MarkedKeys.ANY_DATABASE)) {
             // Ask after taking the marks, since a marked key may be the first one of its database.
@@ -208,11 +258,7 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
                 settings.sourceDatabases(there).forEach(here -> placed.add(DatabaseKey.of(here, name)));
             }
         }
-        Map<Integer, List<byte[]>> byDatabase = new TreeMap<>();
-        placed.forEach(key -> byDatabase
-                .computeIfAbsent(key.database(), any -> new ArrayList<>())
-                .add(key.bytes()));
-        return byDatabase;
+        return placed;
     }
 
     @Override

@@ -21,17 +21,18 @@ record LiveProof(VerifySettings settings, Consumer<VerifyResult> results) implem
     }
 
     @Override
-    public @Nullable Comparison begin(TouchedKeys touched, ServerAccess access, Consumer<String> warnings)
+    public @Nullable Comparison begin(TouchedKeys touched, ServerAccess access, Consumer<String> steps)
             throws InterruptedException {
-        LiveComparison comparison = new LiveComparison(settings, touched, results);
+        LiveComparison comparison = new LiveComparison(settings, touched, results, steps);
         boolean listening = false;
         try {
             comparison.listen(access.loggingInAs(settings.target()));
             listening = true;
             return comparison;
         } catch (OperatorNeededException e) {
-            warnings.accept("The target does not report its changes, so the pause lasts until every key is compared: "
-                    + e.getMessage());
+            steps.accept(
+                    "The target does not report its changes, so every key is compared after the writes have ended: "
+                            + e.getMessage());
             return null;
         } catch (RetryLaterException e) {
             throw new SyncException(

@@ -18,12 +18,12 @@ final class OpaqueContent extends Content {
     }
 
     @Override
-    List<ReadCommand> next() {
+    List<ReadCommand> next(Allowance allowed) {
         if (elementsRead > 0) {
             return List.of();
         }
         elementsRead = 1;
-        return List.of(ReadCommand.of(this::take, "DUMP", key));
+        return List.of(ReadCommand.of(this::take, "DUMP", key).expecting(size().bytes()));
     }
 
     private void take(@Nullable ByteBuffer bytes, int depth, int index) {
@@ -32,10 +32,5 @@ final class OpaqueContent extends Content {
             payload.limit(payload.limit() - FOOTER_BYTES);
             hasher.position(0).body(payload).end(Part.VALUE);
         }
-    }
-
-    @Override
-    long expectedBytes() {
-        return size.bytes();
     }
 }

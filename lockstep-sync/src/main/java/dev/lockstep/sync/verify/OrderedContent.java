@@ -1,6 +1,7 @@
 package dev.lockstep.sync.verify;
 
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -10,8 +11,8 @@ final class OrderedContent extends Content {
     private final boolean sortedSet;
     private boolean more = true;
 
-    /** The rank at which the present page ends; -1 if it has all elements. */
-    private long last;
+    /** The first rank that was not asked for. */
+    private long from;
 
     OrderedContent(byte[] key, boolean sortedSet, Size size, ElementHasher hasher) {
         super(key, size, hasher);
@@ -19,24 +20,38 @@ final class OrderedContent extends Content {
     }
 
     @Override
-    List<ReadCommand> next() {
+    List<ReadCommand> next(Allowance allowed) {
         if (!more) {
             return List.of();
         }
-        more = false; // unless a full page comes
-        last = size.isSmall() ? -1 : elementsRead + size.page() - 1;
-        return List.of(
-                sortedSet
-                        ? ReadCommand.of(this::take, "ZRANGE", key, elementsRead, last, "WITHSCORES")
-                        : ReadCommand.of(this::take, "LRANGE", key, elementsRead, last));
+        more = false; // unless the last page is full
+        Size size = size();
+        if (from == 0 && size.isSmall()) {
+            return List.of(range(0, -1, size));
+        }
+        List<ReadCommand> commands = new ArrayList<>();
+        for (long pages = Math.min(allowed.pages(), size.pagesFrom(from)); pages > 0; pages--) {
+            commands.add(range(from, from + size.page() - 1, size));
+            from += size.page();
+        }
+        return commands;
     }
 
-    private void take(@Nullable ByteBuffer bytes, int depth, int index) {
+    private ReadCommand range(long first, long last, Size size) {
+        StreamedReply.Tokens page = (bytes, depth, index) -> take(bytes, first, index);
+        return (sortedSet
+                        ? ReadCommand.of(page, "ZRANGE", key, first, last, "WITHSCORES")
+                        : ReadCommand.of(page, "LRANGE", key, first, last))
+                .expecting(size.bytesOf(1));
+    }
+
+    private void take(@Nullable ByteBuffer bytes, long first, int index) {
         if (bytes == null) {
             return;
         }
+        long rank = first + (sortedSet ? index / 2 : index);
         if (!sortedSet) {
-            hasher.position(elementsRead).body(bytes);
+            hasher.position(rank).body(bytes);
         } else if (index % 2 == 0) {
             hasher.name(bytes);
             return; // its score follows
@@ -44,7 +59,7 @@ final class OrderedContent extends Content {
             hasher.body(Double.doubleToLongBits(score(ReadConnection.text(bytes))));
         }
         hasher.end(Part.VALUE);
-        more = elementsRead == last;
+        more = rank + 1 == from;
         elementsRead++;
     }
 

@@ -5,9 +5,9 @@ import io.lettuce.core.protocol.Command;
 import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.ProtocolKeyword;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CancellationException;
-import java.util.concurrent.CountDownLatch;
 import org.jspecify.annotations.Nullable;
 
 /** One command to a server, and its outcome. Its reply goes piece by piece to the caller's {@link StreamedReply.Tokens}. */
@@ -25,8 +25,12 @@ final class ReadCommand extends Command<byte[], byte[], Void> {
         }
     }
 
+    /** What a command with a short reply counts for. */
+    private static final long SHORT = 64;
+
     private final boolean optional;
-    private @Nullable CountDownLatch end;
+    private long expectedBytes = SHORT;
+    private @Nullable Runnable end;
     private @Nullable Throwable lost;
 
     private ReadCommand(Keyword name, StreamedReply.Tokens tokens, CommandArgs<byte[], byte[]> args, boolean optional) {
@@ -62,9 +66,34 @@ final class ReadCommand extends Command<byte[], byte[], Void> {
         return optional;
     }
 
-    /** Counts the latch down when the command ends, successfully or not. */
-    void ends(CountDownLatch latch) {
-        end = latch;
+    /** ASKING counts for nothing, so that no page of a {@link Pipeline} ends between it and its command. */
+    static ReadCommand asking() {
+        ReadCommand asking = of((text, depth, index) -> {}, "ASKING");
+        asking.expectedBytes = 0;
+        return asking;
+    }
+
+    /** Notes about how many bytes of a value the reply has. */
+    ReadCommand expecting(long bytes) {
+        expectedBytes = SHORT + bytes;
+        return this;
+    }
+
+    long expectedBytes() {
+        return expectedBytes;
+    }
+
+    static long expectedBytes(List<ReadCommand> commands) {
+        long bytes = 0;
+        for (ReadCommand command : commands) {
+            bytes += command.expectedBytes;
+        }
+        return bytes;
+    }
+
+    /** Runs the action when the command ends, successfully or not. */
+    void ends(Runnable action) {
+        end = action;
     }
 
     /** The server's error reply; null if it sent another reply, or none. */
@@ -108,10 +137,10 @@ final class ReadCommand extends Command<byte[], byte[], Void> {
     }
 
     private void ended() {
-        CountDownLatch latch = end;
+        Runnable action = end;
         end = null;
-        if (latch != null) {
-            latch.countDown();
+        if (action != null) {
+            action.run();
         }
     }
 }

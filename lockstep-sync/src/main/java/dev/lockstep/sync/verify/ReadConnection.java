@@ -1,5 +1,6 @@
 package dev.lockstep.sync.verify;
 
+import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.server.NoTouch;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
@@ -33,6 +34,8 @@ final class ReadConnection implements AutoCloseable {
     private final StatefulRedisConnection<byte[], byte[]> connection;
     private final Duration patience;
     private final AtomicBoolean closed = new AtomicBoolean();
+    private volatile long roundTrip = Long.MAX_VALUE;
+    private volatile long heardAt = System.nanoTime();
     private String runId = "";
     private ServerTraits traits = new ServerTraits(false, false, false, false, false);
 
@@ -111,9 +114,7 @@ final class ReadConnection implements AutoCloseable {
     }
 
     static String text(@Nullable ByteBuffer bytes) {
-        return bytes == null
-                ? ""
-                : StandardCharsets.UTF_8.decode(bytes.duplicate()).toString();
+        return bytes == null ? "" : new String(copy(bytes), StandardCharsets.UTF_8);
     }
 
     static byte[] copy(ByteBuffer bytes) {
@@ -135,6 +136,11 @@ final class ReadConnection implements AutoCloseable {
         return traits;
     }
 
+    /** By the shortest time to an answer so far, since a busy server is no farther. */
+    Distance distance() {
+        return new Distance(TimeUnit.NANOSECONDS.toMillis(roundTrip));
+    }
+
     boolean isOpen() {
         return !closed.get() && connection.isOpen();
     }
@@ -142,25 +148,74 @@ final class ReadConnection implements AutoCloseable {
     /**
      * Sends commands together, and waits until each has ended.
      *
-     * @throws RedisException if one of them was not answered: the connection is lost, or was closed because of the silence
+     * @throws RedisException as {@link Sent#await} does
      */
     void ask(List<ReadCommand> commands) throws InterruptedException {
-        if (commands.isEmpty()) {
-            return;
+        if (!commands.isEmpty()) {
+            send(commands).await();
         }
-        CountDownLatch latch = new CountDownLatch(commands.size());
-        commands.forEach(ask -> ask.ends(latch));
+    }
+
+    /** Sends commands together, at least one. */
+    Sent send(List<ReadCommand> commands) {
+        Sent sent = new Sent(commands);
+        Runnable ended = sent::oneEnded;
+        commands.forEach(command -> command.ends(ended));
         connection.dispatch(commands);
-        if (!latch.await(patience.toMillis(), TimeUnit.MILLISECONDS)) {
-            close();
-            throw new RedisException(address + " did not answer within " + patience.toMillis() + " ms");
+        return sent;
+    }
+
+    /** Commands that are on their way. */
+    final class Sent {
+        private final List<ReadCommand> commands;
+        private final CountDownLatch open;
+        private final long sentAt = System.nanoTime();
+
+        private Sent(List<ReadCommand> commands) {
+            this.commands = commands;
+            this.open = new CountDownLatch(commands.size());
         }
-        for (ReadCommand ask : commands) {
-            Throwable loss = ask.loss();
-            if (loss != null) {
-                close();
-                throw new RedisException("the connection to " + address + " was lost: " + Causes.rootText(loss), loss);
+
+        private void oneEnded() {
+            if (open.getCount() == 1) {
+                long now = System.nanoTime();
+                heardAt = now;
+                roundTrip = Math.min(roundTrip, now - sentAt);
             }
+            open.countDown();
+        }
+
+        /** Returns when all have ended, or so many milliseconds after they were sent. */
+        void awaitAtMost(long millis) throws InterruptedException {
+            boolean unused = open.await(
+                    sentAt + TimeUnit.MILLISECONDS.toNanos(millis) - System.nanoTime(), TimeUnit.NANOSECONDS);
+        }
+
+        /**
+         * Waits until all have ended. That may take long over a slow link, as long as the server answers earlier commands.
+         *
+         * @throws RedisException if one of them was not answered: the connection is lost, or was closed because of the silence
+         */
+        void await() throws InterruptedException {
+            while (!open.await(patienceLeft(), TimeUnit.NANOSECONDS)) {
+                if (patienceLeft() <= 0) {
+                    close();
+                    throw new RedisException(address + " did not answer within " + patience.toMillis() + " ms");
+                }
+            }
+            for (ReadCommand ask : commands) {
+                Throwable loss = ask.loss();
+                if (loss != null) {
+                    close();
+                    throw new RedisException(
+                            "the connection to " + address + " was lost: " + Causes.rootText(loss), loss);
+                }
+            }
+        }
+
+        private long patienceLeft() {
+            long now = System.nanoTime();
+            return patience.toNanos() - Math.min(now - sentAt, now - heardAt);
         }
     }
 

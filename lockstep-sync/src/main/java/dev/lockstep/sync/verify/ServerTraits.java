@@ -10,4 +10,15 @@ package dev.lockstep.sync.verify;
  * @param functions whether it keeps functions (since 7.0)
  */
 record ServerTraits(
-        boolean absoluteExpiry, boolean fieldExpiry, boolean streamCounters, boolean readCounts, boolean functions) {}
+        boolean absoluteExpiry, boolean fieldExpiry, boolean streamCounters, boolean readCounts, boolean functions) {
+
+    /** Without what a comparison leaves out. */
+    ServerTraits limitedTo(boolean withFieldExpiry, boolean withStreamCounters) {
+        return new ServerTraits(
+                absoluteExpiry,
+                fieldExpiry && withFieldExpiry,
+                streamCounters && withStreamCounters,
+                readCounts,
+                functions);
+    }
+}

@@ -12,8 +12,6 @@ import org.jspecify.annotations.Nullable;
 final class ShardScan {
     /* A cursor is valid only in the process that returned it. So the scan restarts after a failover or a restart of the primary. */
 
-    private static final int PAGE = 512;
-
     private final Side side;
     private final String shard;
     private final int database;
@@ -50,9 +48,10 @@ final class ShardScan {
                     cursor = "0";
                 }
                 Page page = new Page();
+                int count = node.distance().batch(Batches.KEYS);
                 ReadCommand ask = match == null
-                        ? ReadCommand.of(page, "SCAN", cursor, "COUNT", PAGE)
-                        : ReadCommand.of(page, "SCAN", cursor, "MATCH", match, "COUNT", PAGE);
+                        ? ReadCommand.of(page, "SCAN", cursor, "COUNT", count)
+                        : ReadCommand.of(page, "SCAN", cursor, "MATCH", match, "COUNT", count);
                 node.ask(List.of(ask));
                 String refusal = ask.refusal();
                 if (refusal == null) {

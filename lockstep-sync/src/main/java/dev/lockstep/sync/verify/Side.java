@@ -1,5 +1,6 @@
 package dev.lockstep.sync.verify;
 
+import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
@@ -22,6 +23,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -33,6 +35,10 @@ final class Side implements AutoCloseable {
     /** A server in one of its databases. */
     private record Place(NodeAddress address, int database) {}
 
+    /** The most bytes that all readings together ask a side for. Its servers buffer them, and the heap may keep their names. */
+    private static final long MOST_BYTES =
+            Math.min(32 << 20, Runtime.getRuntime().maxMemory() / 8);
+
     private final String name;
     private final Deployment deployment;
     private final LongSupplier clock;
@@ -42,6 +48,7 @@ final class Side implements AutoCloseable {
 
     private final Set<Integer> databases = ConcurrentHashMap.newKeySet();
     private final Map<Place, ReadConnection> nodes = new HashMap<>();
+    private final AtomicInteger readings = new AtomicInteger();
     private boolean closed;
 
     private Side(
@@ -63,8 +70,9 @@ final class Side implements AutoCloseable {
      * @param name source or target
      * @throws TopologyException if there are none
      */
-    static Side open(String name, Deployment deployment, ClientResources resources, LongSupplier clock)
+    static Side open(String name, Deployment given, ClientResources resources, LongSupplier clock)
             throws InterruptedException {
+        Deployment deployment = Distance.allowedFor(given);
         RedisClient client = RedisClient.create(resources);
         client.setOptions(deployment
                 .clientOptions()
@@ -120,6 +128,26 @@ final class Side implements AutoCloseable {
     /** How long failures are retried. */
     Duration patience() {
         return deployment.timeout();
+    }
+
+    /** The distance of the farthest server that is connected. */
+    Distance distance() {
+        synchronized (nodes) {
+            return nodes.values().stream().map(ReadConnection::distance).reduce(Distance.NONE, Distance::max);
+        }
+    }
+
+    void readingBegins() {
+        readings.incrementAndGet();
+    }
+
+    void readingEnds() {
+        readings.decrementAndGet();
+    }
+
+    /** How many bytes each of the readings that are under way may ask for in a round. */
+    long bytesPerRound() {
+        return MOST_BYTES / Math.max(1, readings.get());
     }
 
     /** The names of all shards that have keys. */

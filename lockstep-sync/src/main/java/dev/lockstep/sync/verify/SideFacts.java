@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -53,7 +54,7 @@ final class SideFacts {
     Set<String> processes() throws InterruptedException {
         Set<String> ids = new HashSet<>();
         for (String shard : side.shards()) {
-            ids.add(ask(shard, List::of, "INFO").runId());
+            ids.add(ask(shard, List::of).runId());
         }
         ids.remove("");
         return ids;
@@ -65,13 +66,10 @@ final class SideFacts {
             return;
         }
         ReadCommand[] select = new ReadCommand[1];
-        ask(
-                side.shards().get(0),
-                () -> {
-                    select[0] = ReadCommand.ifAllowed((text, depth, index) -> {}, "SELECT", database);
-                    return List.of(select[0], ReadCommand.ifAllowed((text, depth, index) -> {}, "SELECT", 0));
-                },
-                "SELECT");
+        ask(side.shards().get(0), () -> {
+            select[0] = ReadCommand.ifAllowed((text, depth, index) -> {}, "SELECT", database);
+            return List.of(select[0], ReadCommand.ifAllowed((text, depth, index) -> {}, "SELECT", 0));
+        });
         if (select[0].refusal() == null) {
             side.learnDatabase(database);
         }
@@ -81,7 +79,7 @@ final class SideFacts {
     boolean haveStreamCounters() throws InterruptedException {
         boolean all = true;
         for (String shard : side.shards()) {
-            all &= ask(shard, List::of, "INFO").traits().streamCounters();
+            all &= ask(shard, List::of).traits().streamCounters();
         }
         return all;
     }
@@ -100,13 +98,8 @@ final class SideFacts {
     /** The libraries of functions of each shard, by name: engine and code. */
     Map<String, Map<String, String>> functions() throws InterruptedException {
         Map<String, Map<String, String>> functions = new TreeMap<>();
-        for (String shard : side.shards()) {
-            Libraries libraries = new Libraries();
-            if (ask(shard, List::of, "INFO").traits().functions()) {
-                ask(shard, () -> List.of(ReadCommand.of(libraries, "FUNCTION", "LIST", "WITHCODE")), "FUNCTION LIST");
-            }
-            functions.put(shard, libraries.code);
-        }
+        askAll(ServerTraits::functions, Libraries::new, "FUNCTION", "LIST", "WITHCODE")
+                .forEach((shard, libraries) -> functions.put(shard, libraries.code));
         return functions;
     }
 
@@ -138,41 +131,69 @@ final class SideFacts {
     }
 
     private List<String> askAll(String... command) throws InterruptedException {
-        List<String> answers = new ArrayList<>();
-        for (String shard : side.shards()) {
-            StringBuilder answer = new StringBuilder();
-            ask(
-                    shard,
-                    () -> {
-                        answer.setLength(0);
-                        return List.of(ReadCommand.of(
-                                (text, depth, index) -> answer.append(ReadConnection.text(text)), (Object[]) command));
-                    },
-                    String.join(" ", command));
-            answers.add(answer.toString());
-        }
-        return answers;
+        return askAll(any -> true, Text::new, command).values().stream()
+                .map(answer -> answer.text)
+                .toList();
     }
 
-    /** Asks the primary of a shard, with retries. Returns the connection that answered. */
-    private ReadConnection ask(String shard, Supplier<List<ReadCommand>> commands, String command)
-            throws InterruptedException {
+    /**
+     * Asks the primaries of all shards side by side, with retries. Returns the answers by shard.
+     *
+     * @param able whether a server knows the command; the answer of another one stays empty
+     */
+    private <T extends StreamedReply.Tokens> Map<String, T> askAll(
+            Predicate<ServerTraits> able, Supplier<T> answer, String... words) throws InterruptedException {
+        Retries retries = new Retries(side);
+        while (true) {
+            try {
+                Map<String, T> answers = new TreeMap<>();
+                List<Question> questions = new ArrayList<>();
+                for (String shard : side.shards()) {
+                    ReadConnection node = side.primary(shard, 0);
+                    T ofShard = answer.get();
+                    answers.put(shard, ofShard);
+                    if (able.test(node.traits())) {
+                        ReadCommand command = ReadCommand.of(ofShard, (Object[]) words);
+                        questions.add(new Question(node, command, node.send(List.of(command))));
+                    }
+                }
+                for (Question question : questions) {
+                    question.sent().await();
+                    if (question.command().refusal() != null) {
+                        throw new SyncException("The " + side + " cannot be read: "
+                                + question.node().address() + " answers " + String.join(" ", words) + " with "
+                                + question.command().refusal());
+                    }
+                }
+                return answers;
+            } catch (RedisException e) {
+                retries.failed(String.valueOf(e.getMessage()));
+            }
+        }
+    }
+
+    private record Question(ReadConnection node, ReadCommand command, ReadConnection.Sent sent) {}
+
+    /** Asks the primary of a shard, with retries. Returns the connection that answered. A refusal is no failure. */
+    private ReadConnection ask(String shard, Supplier<List<ReadCommand>> commands) throws InterruptedException {
         Retries retries = new Retries(side);
         while (true) {
             try {
                 ReadConnection node = side.primary(shard, 0);
-                List<ReadCommand> asked = commands.get();
-                node.ask(asked);
-                for (ReadCommand ask : asked) {
-                    if (ask.refusal() != null && !ask.isOptional()) {
-                        throw new SyncException("The " + side + " cannot be read: " + node.address() + " answers "
-                                + command + " with " + ask.refusal());
-                    }
-                }
+                node.ask(commands.get());
                 return node;
             } catch (RedisException e) {
                 retries.failed(String.valueOf(e.getMessage()));
             }
+        }
+    }
+
+    private static final class Text implements StreamedReply.Tokens {
+        private String text = "";
+
+        @Override
+        public void text(@Nullable ByteBuffer bytes, int depth, int index) {
+            text = ReadConnection.text(bytes);
         }
     }
 

@@ -2,33 +2,34 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.HashKey;
+import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.ErrorCode;
 import io.lettuce.core.RedisException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Reads many keys of one database of one side together: in rounds, each of which is one batch of commands per server. Thread-safe. */
+/** Reads many keys of one database of one side together: in rounds, each of which asks all servers side by side. Thread-safe. */
 final class SideReader {
     /* If a key's slot moves, its server is lost, or its type changes during the reading, the key is read again from the beginning
      * at its current node. A lasting failure ends the run, since an unread key cannot be judged. */
 
-    /** The most bytes that one round asks for. The last key may add one page. */
-    private static final long ROUND_BYTES = 2 << 20;
-
     private static final int MOST_RESTARTS = 8;
+    private static final int WEIGHT_OF_EARLIER_STRINGS = 16;
 
     private final Side side;
     private final int database;
     private final boolean streamCounters;
     private final boolean fieldExpiry;
     private final HashKey hashKey;
+
+    /** The mean length of the first page of the latest strings. Nothing tells a string's length before it is read. */
+    private volatile long usualString = StringContent.FIRST_BYTES;
 
     /**
      * @param streamCounters whether to look at what only servers since 7.0 count of streams
@@ -46,6 +47,7 @@ final class SideReader {
     private static final class Pending {
         KeyReading<?> reading;
         int restarts;
+        boolean finished;
 
         @Nullable
         Redirect redirect;
@@ -63,13 +65,29 @@ final class SideReader {
         }
     }
 
+    Distance distance() {
+        return side.distance();
+    }
+
     /** The states of the keys, in their order. */
     List<KeyState> states(List<byte[]> keys) throws InterruptedException {
         List<KeyState> states = new ArrayList<>(keys.size());
+        long strings = 0;
+        long bytes = 0;
         for (KeyReading<ValueDigest> reading : read(keys, key -> new ValueDigest(key.hash()))) {
             states.add(new KeyState(
-                    reading.type(), reading.expiry(), reading.elements(), reading.readAt(), reading.isWhole()));
+                    reading.type(),
+                    reading.expiry(),
+                    reading.elements(),
+                    reading.readAt(),
+                    reading.isWhole(),
+                    reading.size()));
+            if (reading.type().equals("string")) {
+                strings++;
+                bytes += Math.min(reading.elementsRead(), StringContent.FIRST_BYTES);
+            }
         }
+        usualString = (bytes + usualString * WEIGHT_OF_EARLIER_STRINGS) / (strings + WEIGHT_OF_EARLIER_STRINGS);
         return states;
     }
 
@@ -114,106 +132,133 @@ final class SideReader {
 
     private void finish(List<Pending> left) throws InterruptedException {
         Retries retries = new Retries(side);
-        while (!left.isEmpty()) {
-            String failure = round(left);
-            if (failure == null) {
-                retries.worked();
-            } else {
-                retries.failed(failure);
+        side.readingBegins();
+        try {
+            while (!left.isEmpty()) {
+                String failure = round(left);
+                left.removeIf(pending -> pending.finished);
+                if (failure == null) {
+                    retries.worked();
+                } else {
+                    retries.failed(failure);
+                }
             }
+        } finally {
+            side.readingEnds();
         }
     }
 
-    /** Advances the keys by one batch of commands. Returns a failure as text; null if there was none. */
+    /** Advances as many keys as the round has room for. Returns a failure as text; null if there was none. */
     private @Nullable String round(List<Pending> left) throws InterruptedException {
         String failure = null;
-        Map<NodeAddress, List<Pending>> batches = new LinkedHashMap<>();
-        long bytes = 0;
-        for (Pending pending : left) {
-            if (bytes > ROUND_BYTES) {
-                break;
-            }
-            bytes += pending.reading.expectedBytes();
+        Map<NodeAddress, Batch> batches = new LinkedHashMap<>();
+        long room = side.bytesPerRound();
+        for (int i = 0; i < left.size() && room > 0; i++) {
+            Pending pending = left.get(i);
             try {
                 Redirect redirect = pending.redirect;
                 NodeAddress named = redirect == null ? null : redirect.address();
                 NodeAddress at = named == null ? side.route(pending.reading.key()) : side.translated(named);
-                batches.computeIfAbsent(at, unused -> new ArrayList<>()).add(pending);
+                Batch batch = batches.get(at);
+                if (batch == null) {
+                    batch = new Batch(at);
+                    batches.put(at, batch);
+                }
+                room -= batch.add(pending, room);
             } catch (RedisException e) {
                 failure = e.getMessage();
             }
         }
-        List<Pending> finished = new ArrayList<>();
-        for (Map.Entry<NodeAddress, List<Pending>> batch : batches.entrySet()) {
-            String problem = send(batch.getKey(), batch.getValue(), finished);
+        List<Pipeline> pipelines = new ArrayList<>();
+        batches.values().forEach(batch -> batch.addPipeline(pipelines));
+        Pipeline.runAll(pipelines);
+        for (Batch batch : batches.values()) {
+            String problem = batch.end();
             failure = problem == null ? failure : problem;
-        }
-        if (!finished.isEmpty()) {
-            left.removeAll(new HashSet<>(finished));
         }
         return failure;
     }
 
-    private @Nullable String send(NodeAddress address, List<Pending> batch, List<Pending> finished)
-            throws InterruptedException {
-        Clock before = new Clock();
-        Clock after = new Clock();
-        List<ReadCommand> commands = new ArrayList<>();
-        List<Pending> timed = new ArrayList<>();
-        try {
-            ReadConnection node = side.node(address, database);
-            ServerTraits own = node.traits();
-            ServerTraits traits = new ServerTraits(
-                    own.absoluteExpiry(),
-                    own.fieldExpiry() && fieldExpiry,
-                    own.streamCounters() && streamCounters,
-                    own.readCounts(),
-                    own.functions());
-            commands.add(before.ask());
-            for (Pending pending : batch) {
-                boolean first = pending.reading.wantsClock();
-                pending.asked = pending.reading.next(traits);
-                if (pending.asked.isEmpty()) {
-                    finished.add(pending);
-                    continue;
-                }
-                if (first) {
-                    timed.add(pending);
-                }
-                boolean asking = pending.redirect != null && pending.redirect.asking();
-                for (ReadCommand ask : pending.asked) {
-                    if (asking) {
-                        commands.add(ReadCommand.of((text, depth, index) -> {}, "ASKING"));
-                    }
-                    commands.add(ask);
-                }
+    /** What one round asks of one server. */
+    private final class Batch {
+        private final NodeAddress address;
+        private final List<Pending> keys = new ArrayList<>();
+        private final List<Pending> timed = new ArrayList<>();
+        private final List<ReadCommand> commands = new ArrayList<>();
+        private final Clock before = new Clock();
+        private final Clock after = new Clock();
+        private @Nullable ReadConnection node;
+        private @Nullable RedisException unreachable;
+        private @Nullable Pipeline pipeline;
+
+        Batch(NodeAddress address) throws InterruptedException {
+            this.address = address;
+            try {
+                node = side.node(address, database);
+            } catch (RedisException e) {
+                unreachable = e;
             }
-            if (!timed.isEmpty()) {
-                commands.add(after.ask());
-            } else {
-                commands.remove(0);
-            }
-            node.ask(commands);
-        } catch (RedisException e) {
-            side.suspect(address, "it could not be read");
-            for (Pending pending : batch) {
-                if (!finished.contains(pending)) {
-                    pending.restart(null);
-                }
-            }
-            return e.getMessage();
         }
-        timed.forEach(pending -> pending.reading.clock(before.millis, after.millis));
-        String failure = null;
-        for (Pending pending : batch) {
-            String problem = handleRefusals(address, pending, finished);
-            failure = problem == null ? failure : problem;
+
+        /** Adds the next commands of a key, and returns the bytes that they ask for. */
+        long add(Pending pending, long room) {
+            if (node == null) {
+                keys.add(pending);
+                return 0;
+            }
+            boolean first = pending.reading.wantsClock();
+            pending.asked = pending.reading.next(
+                    node.traits().limitedTo(fieldExpiry, streamCounters),
+                    Allowance.of(room, node.distance(), usualString));
+            if (pending.asked.isEmpty()) {
+                pending.finished = true;
+                return 0;
+            }
+            keys.add(pending);
+            if (first) {
+                timed.add(pending);
+            }
+            for (ReadCommand ask : pending.asked) {
+                if (pending.redirect != null && pending.redirect.asking()) {
+                    commands.add(ReadCommand.asking());
+                }
+                commands.add(ask);
+            }
+            return ReadCommand.expectedBytes(pending.asked);
         }
-        return failure;
+
+        void addPipeline(List<Pipeline> pipelines) {
+            if (node != null) {
+                if (!timed.isEmpty()) {
+                    commands.add(0, before.ask());
+                    commands.add(after.ask());
+                }
+                pipeline = new Pipeline(node, commands);
+                pipelines.add(pipeline);
+            }
+        }
+
+        /** Takes the outcome, once the pipeline has run. Returns a failure as text; null if there was none. */
+        @Nullable
+        String end() {
+            RedisException lost = pipeline == null ? unreachable : pipeline.failure();
+            if (lost != null) {
+                side.suspect(address, "it could not be read");
+                keys.forEach(pending -> pending.restart(null));
+                return lost.getMessage();
+            }
+            timed.forEach(pending -> pending.reading.clock(before.millis, after.millis));
+            String failure = null;
+            for (Pending pending : keys) {
+                String problem = handleRefusals(address, pending);
+                failure = problem == null ? failure : problem;
+            }
+            return failure;
+        }
     }
 
     /** Handles the error replies to one key's commands. Returns a failure as text; null if there was none. */
-    private @Nullable String handleRefusals(NodeAddress address, Pending pending, List<Pending> finished) {
+    private @Nullable String handleRefusals(NodeAddress address, Pending pending) {
         String refusal = null;
         String command = "";
         for (ReadCommand ask : pending.asked) {
@@ -236,9 +281,7 @@ final class SideReader {
         }
         if (hasChanged(refusal)) {
             pending.restart(pending.redirect);
-            if (++pending.restarts > MOST_RESTARTS) {
-                finished.add(pending);
-            }
+            pending.finished = ++pending.restarts > MOST_RESTARTS;
             return null;
         }
         if (ErrorCode.of(refusal).isPassingForReads()) {

@@ -1,11 +1,10 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.internal.rdb.Loss;
+import dev.lockstep.sync.verify.IdRanges.Range;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -23,9 +22,8 @@ final class StreamContent extends Content {
     private final ServerTraits server;
 
     private boolean begun;
-    private String from = "-";
-    private boolean more = true;
-    private final Deque<Group> groups = new ArrayDeque<>();
+    private final IdRanges unread = new IdRanges();
+    private final List<Group> groups = new ArrayList<>();
 
     StreamContent(byte[] key, ServerTraits server, Size size, ElementHasher hasher) {
         super(key, size, hasher);
@@ -33,34 +31,39 @@ final class StreamContent extends Content {
     }
 
     @Override
-    List<ReadCommand> next() {
+    List<ReadCommand> next(Allowance allowed) {
+        Size size = size();
+        List<ReadCommand> commands = new ArrayList<>();
         if (!begun) {
             begun = true;
-            return List.of(
-                    ReadCommand.of(new Header(), "XINFO", "STREAM", key),
-                    ReadCommand.of(new Groups(), "XINFO", "GROUPS", key),
-                    entries());
+            commands.add(ReadCommand.of(new Header(), "XINFO", "STREAM", key));
+            commands.add(ReadCommand.of(new Groups(), "XINFO", "GROUPS", key));
         }
-        if (more) {
-            return List.of(entries());
+        for (Range range : unread.take(size.pagesFrom(elementsRead), allowed.pages())) {
+            Entries entries = new Entries(range, size.page());
+            commands.add(ReadCommand.of(entries, "XRANGE", key, range.start(), range.end(), "COUNT", size.page())
+                    .expecting(size.bytesOf(1)));
         }
-        while (!groups.isEmpty()) {
-            List<ReadCommand> commands = groups.peek().next();
-            if (!commands.isEmpty()) {
-                return commands;
-            }
-            groups.poll();
+        long room = (long) allowed.pages() * Size.PAGE_BYTES - ReadCommand.expectedBytes(commands);
+        for (int i = 0; i < groups.size() && room > 0; i++) {
+            List<ReadCommand> ofGroup = groups.get(i).next(room);
+            commands.addAll(ofGroup);
+            room -= ReadCommand.expectedBytes(ofGroup);
         }
-        return List.of();
+        return commands;
     }
 
-    private ReadCommand entries() {
-        more = false;
-        return ReadCommand.of(new Entries(), "XRANGE", key, from, "+", "COUNT", size.page());
-    }
-
-    /** Entries: an id and, one level deeper, fields and values. */
+    /** One page of entries: an id and, one level deeper, fields and values. */
     private final class Entries implements StreamedReply.Tokens {
+        private final Range range;
+        private final long page;
+        private int taken;
+        private String first = "";
+
+        Entries(Range range, long page) {
+            this.range = range;
+            this.page = page;
+        }
 
         @Override
         public void text(@Nullable ByteBuffer bytes, int depth, int index) {
@@ -68,7 +71,12 @@ final class StreamContent extends Content {
                 return;
             }
             if (depth == 2) {
-                from = "(" + ReadConnection.text(bytes);
+                if (++taken == 1) {
+                    first = ReadConnection.text(bytes);
+                }
+                if (taken == page) {
+                    unread.continueAfter(range, first, ReadConnection.text(bytes));
+                }
                 hasher.name(bytes);
             } else {
                 hasher.body(bytes);
@@ -80,7 +88,6 @@ final class StreamContent extends Content {
             if (depth == 1) {
                 hasher.end(Part.VALUE);
                 elementsRead++;
-                more = index + 1 == size.page();
             }
         }
     }
@@ -99,6 +106,9 @@ final class StreamContent extends Content {
             if (index % 2 == 0) {
                 name = ReadConnection.text(bytes);
             } else if (wanted.contains(name)) {
+                if (name.equals("last-generated-id")) {
+                    unread.expectUpTo(ReadConnection.text(bytes));
+                }
                 hasher.name(ByteBuffer.wrap(name.getBytes(StandardCharsets.UTF_8)))
                         .body(bytes)
                         .end(Part.STREAM);
@@ -119,7 +129,7 @@ final class StreamContent extends Content {
     private final class Groups implements StreamedReply.Tokens {
         private static final long UNKNOWN = -1;
         private String field = "";
-        private byte[] group = {};
+        private Group group = new Group(new byte[0]);
         private long read = UNKNOWN;
 
         @Override
@@ -130,10 +140,11 @@ final class StreamContent extends Content {
             if (index % 2 == 0) {
                 field = ReadConnection.text(bytes);
             } else if (field.equals("name") && bytes != null) {
-                group = ReadConnection.copy(bytes);
-                groups.add(new Group(group));
+                group = new Group(ReadConnection.copy(bytes));
+                groups.add(group);
                 hasher.name(bytes);
             } else if (field.equals("last-delivered-id") && bytes != null) {
+                group.unread.expectUpTo(ReadConnection.text(bytes));
                 hasher.body(bytes);
             }
         }
@@ -142,6 +153,8 @@ final class StreamContent extends Content {
         public void number(long number, int depth, int index) {
             if (depth == 2 && server.readCounts() && field.equals("entries-read")) {
                 read = number;
+            } else if (depth == 2 && field.equals("pending")) {
+                group.pendingLeft = number;
             }
         }
 
@@ -150,8 +163,8 @@ final class StreamContent extends Content {
             if (depth == 1) {
                 hasher.end(Part.GROUP);
                 if (read != UNKNOWN) {
-                    hasher.name(ByteBuffer.wrap(group)).body(read).end(Part.READ_COUNT);
-                    hasher.name(ByteBuffer.wrap(group)).end(Part.COUNTED);
+                    hasher.name(ByteBuffer.wrap(group.name)).body(read).end(Part.READ_COUNT);
+                    hasher.name(ByteBuffer.wrap(group.name)).end(Part.COUNTED);
                 }
                 read = UNKNOWN;
             }
@@ -162,22 +175,26 @@ final class StreamContent extends Content {
     private final class Group {
         private final byte[] name;
         private boolean begun;
-        private String after = "-";
-        private boolean morePending = true;
+        private final IdRanges unread = new IdRanges();
+        private long pendingLeft;
 
         Group(byte[] name) {
             this.name = name;
         }
 
-        List<ReadCommand> next() {
+        /** @param room the bytes that it may ask for */
+        List<ReadCommand> next(long room) {
             List<ReadCommand> commands = new ArrayList<>();
             if (!begun) {
                 begun = true;
                 commands.add(ReadCommand.of(new Consumers(name), "XINFO", "CONSUMERS", key, name));
             }
-            if (morePending) {
-                morePending = false;
-                commands.add(ReadCommand.of(new Pending(this), "XPENDING", key, name, after, "+", PENDING_PAGE));
+            long left = Math.max(0, pendingLeft);
+            int most = (int) Math.max(1, room / (PENDING_PAGE * Size.ELEMENT_OVERHEAD));
+            for (Range range : unread.take(1 + left / PENDING_PAGE, most)) {
+                Pending page = new Pending(this, range);
+                commands.add(ReadCommand.of(page, "XPENDING", key, name, range.start(), range.end(), PENDING_PAGE)
+                        .expecting(Math.min(left, PENDING_PAGE) * Size.ELEMENT_OVERHEAD));
             }
             return commands;
         }
@@ -209,10 +226,13 @@ final class StreamContent extends Content {
         private static final int ID = 0;
         private static final int TIMES = 3;
         private final Group group;
+        private final Range range;
+        private String first = "";
         private byte[] id = {};
         private byte[] owner = {};
 
-        Pending(Group group) {
+        Pending(Group group, Range range) {
+            this.range = range;
             this.group = group;
         }
 
@@ -222,7 +242,6 @@ final class StreamContent extends Content {
                 return;
             }
             if (index == ID) {
-                group.after = "(" + ReadConnection.text(bytes);
                 id = ReadConnection.copy(bytes);
             } else {
                 owner = bytes.equals(STAND_IN_CONSUMER) ? new byte[0] : ReadConnection.copy(bytes);
@@ -247,7 +266,13 @@ final class StreamContent extends Content {
         @Override
         public void end(int depth, int index) {
             if (depth == 1) {
-                group.morePending = index + 1 == PENDING_PAGE;
+                group.pendingLeft--;
+                if (index == 0) {
+                    first = new String(id, StandardCharsets.US_ASCII);
+                }
+                if (index + 1 == PENDING_PAGE) {
+                    group.unread.continueAfter(range, first, new String(id, StandardCharsets.US_ASCII));
+                }
             }
         }
     }

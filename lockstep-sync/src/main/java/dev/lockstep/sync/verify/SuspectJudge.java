@@ -27,7 +27,9 @@ final class SuspectJudge implements Callable<Boolean> {
     /** Beyond so many keys, one that a scan returns twice counts twice. */
     private static final int REMEMBERED = 200_000;
 
+    /** How many keys of near servers are read together. */
     private static final int BATCH = 256;
+
     private static final long LONGEST_WAIT_MILLIS = 50;
     private static final long MILLI = 1_000_000;
 
@@ -75,19 +77,23 @@ final class SuspectJudge implements Callable<Boolean> {
     /** Returns when all are judged and nothing more will come. */
     @Override
     public Boolean call() throws InterruptedException {
-        for (List<Suspect> due = due(); due != null; due = due()) {
+        for (List<Suspect> due = due(batch()); due != null; due = due(batch())) {
             look(due);
         }
         return true;
     }
 
+    private int batch() {
+        return sides.distance().batch(BATCH);
+    }
+
     /** The suspects that are due; null if none is left. */
-    private synchronized @Nullable List<Suspect> due() throws InterruptedException {
+    private synchronized @Nullable List<Suspect> due(int most) throws InterruptedException {
         while (!(complete && open == 0)) {
             long now = clock.getAsLong();
             List<Suspect> due = new ArrayList<>();
             for (Suspect next = waiting.peek();
-                    next != null && next.nextReading() <= now && due.size() < BATCH;
+                    next != null && next.nextReading() <= now && due.size() < most;
                     next = waiting.peek()) {
                 due.add(next);
                 waiting.remove();

@@ -14,6 +14,7 @@ final class UnorderedContent extends Content {
 
     private final boolean hash;
     private final boolean fieldExpiry;
+    private final boolean small;
 
     private String cursor = "0";
     private boolean more = true;
@@ -25,22 +26,31 @@ final class UnorderedContent extends Content {
         super(key, size, hasher);
         this.hash = hash;
         this.fieldExpiry = hash && fieldExpiry;
+        this.small = size.isSmall();
     }
 
     @Override
-    List<ReadCommand> next() {
+    List<ReadCommand> next(Allowance allowed) {
+        List<ReadCommand> commands = new ArrayList<>(2);
         if (!names.isEmpty()) {
-            return List.of(expiries());
+            commands.add(expiries());
         }
-        if (!more) {
-            return List.of();
+        if (more) {
+            commands.add(elements(allowed.pagesPerScan()));
         }
-        if (size.isSmall()) {
-            more = false;
-            return List.of(
-                    ReadCommand.of((bytes, depth, index) -> element(bytes, index), hash ? "HGETALL" : "SMEMBERS", key));
-        }
-        return List.of(ReadCommand.of(this::scanned, hash ? "HSCAN" : "SSCAN", key, cursor, "COUNT", size.page()));
+        return commands;
+    }
+
+    private ReadCommand elements(int pagesAllowed) {
+        more = false; // unless a cursor comes
+        Size size = size();
+        int pages = size.guessed() ? 1 : pagesAllowed;
+        long count = small ? size.elements() : pages * size.page();
+        ReadCommand command = small
+                ? ReadCommand.of((bytes, depth, index) -> element(bytes, index), hash ? "HGETALL" : "SMEMBERS", key)
+                : ReadCommand.of(this::scanned, hash ? "HSCAN" : "SSCAN", key, cursor, "COUNT", count);
+        long keptNames = fieldExpiry ? Math.min(count, size.elements()) * Size.ELEMENT_OVERHEAD : 0;
+        return command.expecting(size.bytesOf(pages) + keptNames);
     }
 
     private void scanned(@Nullable ByteBuffer bytes, int depth, int index) {
@@ -75,25 +85,26 @@ final class UnorderedContent extends Content {
         List<Object> words = new ArrayList<>(List.of("HPEXPIRETIME", key, "FIELDS", fields.size()));
         words.addAll(fields);
         return ReadCommand.of(
-                new StreamedReply.Tokens() {
-                    @Override
-                    public void text(@Nullable ByteBuffer bytes, int depth, int index) {}
+                        new StreamedReply.Tokens() {
+                            @Override
+                            public void text(@Nullable ByteBuffer bytes, int depth, int index) {}
 
-                    @Override
-                    public void number(long expiresAt, int depth, int index) {
-                        if (expiresAt >= 0) {
-                            fieldsExpire = true;
-                            hasher.name(ByteBuffer.wrap(fields.get(index)))
-                                    .body(expiresAt)
-                                    .end(Part.FIELD_EXPIRY);
-                        }
-                    }
-                },
-                words.toArray());
+                            @Override
+                            public void number(long expiresAt, int depth, int index) {
+                                if (expiresAt >= 0) {
+                                    fieldsExpire = true;
+                                    hasher.name(ByteBuffer.wrap(fields.get(index)))
+                                            .body(expiresAt)
+                                            .end(Part.FIELD_EXPIRY);
+                                }
+                            }
+                        },
+                        words.toArray())
+                .expecting(fields.size() * Size.ELEMENT_OVERHEAD);
     }
 
     @Override
     boolean mayHaveDuplicates() {
-        return !size.isSmall() && (elementsRead > size.elements() || fieldsExpire);
+        return !small && (elementsRead > size().elements() || fieldsExpire);
     }
 }

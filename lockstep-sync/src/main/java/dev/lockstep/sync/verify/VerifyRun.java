@@ -4,6 +4,7 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyText;
+import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.server.RateLimiter;
 import dev.lockstep.sync.verify.BothSides.Both;
 import dev.lockstep.sync.verify.Difference.Finding;
@@ -25,12 +26,9 @@ import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -43,8 +41,6 @@ final class VerifyRun implements AutoCloseable {
     /* Per database: every key of the source is read on both sides and compared by digests. Then the target is searched for keys
      * that the source does not have. Each key that seems to differ goes to the SuspectJudge, which alone gives verdicts. */
 
-    private static final long TICK_MILLIS = 250;
-    private static final int BATCH = 512;
     private static final int IO_THREADS = 2;
 
     private final NetworkThreads network;
@@ -125,7 +121,7 @@ final class VerifyRun implements AutoCloseable {
     /** Takes the keys that seem to differ, so that the caller can judge them later. */
     @FunctionalInterface
     interface Postponed {
-        /** Is called for each page of a scan. An exception ends the comparison. */
+        /** Is called for each batch of a scan. An exception ends the comparison. */
         void add(int database, List<byte[]> keys);
     }
 
@@ -152,20 +148,38 @@ final class VerifyRun implements AutoCloseable {
         }
     }
 
-    /** Those of the keys that differ between the sides at this moment. Any thread may call it. */
-    List<byte[]> unequal(int database, List<byte[]> names) throws InterruptedException {
-        BothSides sides = sides(pair(database));
-        List<byte[]> unequal = new ArrayList<>();
-        for (int from = 0; from < names.size(); from += BATCH) {
-            unequal.addAll(unequal(sides, names.subList(from, Math.min(names.size(), from + BATCH))));
+    /**
+     * Reads these keys once on both sides. Any thread may call it.
+     *
+     * @param names by database, as the source names them
+     * @param round receives their states
+     */
+    void read(Map<Integer, List<byte[]>> names, Round round) throws InterruptedException {
+        Batches batches = new Batches(threads, distance());
+        for (Map.Entry<Integer, List<byte[]>> database : names.entrySet()) {
+            BothSides sides = sides(pair(database.getKey()));
+            for (List<byte[]> cut : Batches.cut(database.getValue())) {
+                batches.begin(cut, batch -> {
+                    List<Both<KeyState>> states = sides.states(batch);
+                    for (int i = 0; i < batch.size(); i++) {
+                        round.add(database.getKey(), batch.get(i), states.get(i));
+                    }
+                });
+            }
         }
-        return unequal;
+        batches.await();
+    }
+
+    /** The distance of the farther side. */
+    Distance distance() {
+        return source.distance().max(target.distance());
     }
 
     private static List<byte[]> unequal(BothSides sides, List<byte[]> names) throws InterruptedException {
         List<Both<KeyState>> states = sides.states(names);
         return IntStream.range(0, names.size())
-                .filter(i -> isSuspect(states.get(i)))
+                .filter(i ->
+                        KeyState.mayDiffer(states.get(i).source(), states.get(i).target()))
                 .mapToObj(names::get)
                 .toList();
     }
@@ -200,6 +214,14 @@ final class VerifyRun implements AutoCloseable {
                             .removeIf(name -> atSource.values().stream().noneMatch(own -> own.containsKey(name))));
         }
         return SideFacts.differences(atSource, atTarget);
+    }
+
+    /** Forgets which keys were judged to differ or to be unsettled. No judge may be running. */
+    void forgetVerdicts() {
+        differing.set(0);
+        unsettled.set(0);
+        differences.clear();
+        unsettledKeys.clear();
     }
 
     VerifyResult result(List<String> functions) {
@@ -294,7 +316,7 @@ final class VerifyRun implements AutoCloseable {
         SuspectJudge judge = newJudge(pair, sides, settings.patience());
         Future<?> settling = inBackground(judge);
         KeyScan ofSource = new KeyScan(source, pair.source(), settings.filter(), settings.patience(), rate, threads);
-        Future<BitSet> comparing = inBackground(() -> ofSource.run(page -> {
+        Future<BitSet> comparing = inBackground(() -> ofSource.run(distance(), page -> {
             suspect(pair, unequal(sides, page), judge, postponed);
             keys.addAndGet(page.size());
         }));
@@ -304,7 +326,7 @@ final class VerifyRun implements AutoCloseable {
             // The patterns are for the source's names.
             KeyFilter filter = settings.map().renames() ? KeyFilter.ALL : settings.filter();
             KeyScan ofTarget = new KeyScan(target, pair.target(), filter, settings.patience(), rate, threads);
-            Future<BitSet> searching = inBackground(() -> ofTarget.run(page -> {
+            Future<BitSet> searching = inBackground(() -> ofTarget.run(distance(), page -> {
                 List<byte[]> names = page.stream()
                         .flatMap(key -> Stream.ofNullable(settings.sourceName(key)))
                         .toList();
@@ -330,12 +352,6 @@ final class VerifyRun implements AutoCloseable {
         }
     }
 
-    private static boolean isSuspect(Both<KeyState> states) {
-        return !states.source().steady()
-                || !states.target().steady()
-                || !KeyState.differences(states.source(), states.target()).isEmpty();
-    }
-
     private Supplier<VerifyProgress> progress(Phase phase, DatabasePair pair, long total, SuspectJudge judge) {
         return () -> new VerifyProgress(
                 phase, pair.source(), keys.get(), total, differing.get(), unsettled.get(), judge.open(), elapsed());
@@ -344,20 +360,12 @@ final class VerifyRun implements AutoCloseable {
     /** Waits for the work, and reports the progress meanwhile. A failure of the judge ends the wait too. */
     private <T> T await(Future<?> settling, Future<T> work, Supplier<VerifyProgress> progress)
             throws InterruptedException {
-        try {
-            while (true) {
-                settings.listener().onProgress(progress.get());
-                try {
-                    return work.get(TICK_MILLIS, TimeUnit.MILLISECONDS);
-                } catch (TimeoutException goesOn) {
-                    if (settling.isDone()) {
-                        settling.get();
-                    }
-                }
+        return Background.join(work, () -> {
+            settings.listener().onProgress(progress.get());
+            if (settling.isDone()) {
+                Background.join(settling);
             }
-        } catch (ExecutionException e) {
-            throw Background.failure(e.getCause());
-        }
+        });
     }
 
     private void noteOverlooked(Side side, BitSet overlooked) {

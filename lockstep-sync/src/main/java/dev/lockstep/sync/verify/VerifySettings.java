@@ -32,6 +32,15 @@ record VerifySettings(
         boolean shared,
         VerifyListener listener) {
 
+    VerifySettings alsoTelling(VerifyListener other) {
+        VerifyListener both = progress -> {
+            listener.onProgress(progress);
+            other.onProgress(progress);
+        };
+        return new VerifySettings(
+                source, target, filter, databases, rate, named, patience, map, fieldExpiry, shared, both);
+    }
+
     /** The databases that the URIs name; empty if both name 0. */
     List<DatabasePair> databasesOfUris() {
         return source.database() == 0 && target.database() == 0

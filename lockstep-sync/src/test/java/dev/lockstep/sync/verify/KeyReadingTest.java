@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
 class KeyReadingTest {
 
     private static final ServerTraits TRAITS = new ServerTraits(true, false, true, true, true);
+    private static final Allowance ONE_PAGE = new Allowance(1, 1, 0);
     private static final HashKey KEY = new HashKey(3, 4);
 
     private final List<String> asked = new ArrayList<>();
@@ -20,7 +21,9 @@ class KeyReadingTest {
     private KeyReading<ValueDigest> read(List<List<Object>> pages, long length) {
         KeyReading<ValueDigest> reading = KeyReading.of(new byte[] {'k'}, KEY, key -> new ValueDigest(key.hash()));
         int page = 0;
-        for (List<ReadCommand> asks = reading.next(TRAITS); !asks.isEmpty(); asks = reading.next(TRAITS)) {
+        for (List<ReadCommand> asks = reading.next(TRAITS, ONE_PAGE);
+                !asks.isEmpty();
+                asks = reading.next(TRAITS, ONE_PAGE)) {
             for (ReadCommand ask : asks) {
                 asked.add(ask.commandName());
                 switch (ask.commandName()) {

@@ -10,11 +10,12 @@ class KeyStateTest {
 
     private static KeyState with(Expiry expiry) {
         KeyState state = SuspectTest.state("string", 1);
-        return new KeyState(state.type(), expiry, state.content(), state.readAt(), true);
+        return new KeyState(state.type(), expiry, state.content(), state.readAt(), true, Size.NONE);
     }
 
     private static KeyState absent(long readAt) {
-        return new KeyState(KeyState.NONE, Expiry.NEVER, new ValueDigest(new HashKey(1, 2).hash()), readAt, true);
+        return new KeyState(
+                KeyState.NONE, Expiry.NEVER, new ValueDigest(new HashKey(1, 2).hash()), readAt, true, Size.NONE);
     }
 
     @Test

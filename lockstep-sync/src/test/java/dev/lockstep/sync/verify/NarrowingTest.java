@@ -2,7 +2,12 @@ package dev.lockstep.sync.verify;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.sync.internal.key.HashKey;
+import dev.lockstep.sync.internal.server.Distance;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -19,12 +24,57 @@ class NarrowingTest {
             the load rises for good             | 50 3000 3000 3000 3000 3000 3000 3000 3000 3000 3000   | GIVE_UP
             """)
     void decidesAfterTheLastOfTheseRounds(String what, String millis, Narrowing.Next expected) {
+        assertThat(after(Distance.NONE, millis)).isEqualTo(expected);
+    }
+
+    @ParameterizedTest(name = "{0}")
+    @CsvSource(delimiter = '|', textBlock = """
+            only round trips are left           | 3000 700                            | PAUSE
+            a large set takes many round trips  | 4500 4400 4600 4500 4500 4400       | PAUSE
+            keys change faster than they are read | 7000 7500 8000 8500 9000 9500     | GIVE_UP
+            """)
+    void allowsForTheRoundTripsToAFarServer(String what, String millis, Narrowing.Next expected) {
+        assertThat(after(new Distance(150), millis)).isEqualTo(expected);
+    }
+
+    @Test
+    void namesTheKeysThatTakeTheTime() {
+        Round round = new Round(2);
+        add(round, "session", "string", 100, 100);
+        add(round, "ranking", "zset", 2_000_000, 200 << 20);
+        assertThat(new Narrowing().complaint(round, Duration.ofSeconds(5), false))
+                .contains(
+                        "the last 2 took 5000 ms; expected at most 2000 ms",
+                        "key 'ranking' (database 0), a sorted set of 2,000,000 elements.",
+                        "Stop the writes to these keys")
+                .doesNotContain("session", "fewer keys");
+        assertThat(Narrowing.warning(round, Duration.ofSeconds(5))).contains("took 5000 ms", "'ranking'");
+    }
+
+    @Test
+    void blamesNoKeyIfManySmallOnesTakeTheTime() {
+        Round round = new Round(10_000);
+        IntStream.range(0, 10_000).forEach(i -> add(round, "session:" + i, "string", 100, 100));
+        Narrowing narrowing = new Narrowing();
+        assertThat(narrowing.complaint(round, Duration.ofSeconds(5), false))
+                .contains("changes fewer keys")
+                .doesNotContain("large keys", "-Xmx");
+        assertThat(narrowing.complaint(round, Duration.ofSeconds(1), true)).contains("fit into memory", "-Xmx");
+    }
+
+    private static void add(Round round, String key, String type, long elements, long bytes) {
+        ValueDigest digest = new ValueDigest(new HashKey(1, 2).hash());
+        KeyState state = new KeyState(type, Expiry.NEVER, digest, 0, true, Size.of(elements, bytes));
+        round.add(0, key.getBytes(StandardCharsets.UTF_8), new BothSides.Both<>(state, state));
+    }
+
+    private static Narrowing.Next after(Distance distance, String millis) {
         Narrowing narrowing = new Narrowing();
         Narrowing.Next next = Narrowing.Next.ANOTHER_ROUND;
         for (String round : millis.split(" ", -1)) {
             assertThat(next).isEqualTo(Narrowing.Next.ANOTHER_ROUND);
-            next = narrowing.after(Duration.ofMillis(Long.parseLong(round)).toNanos());
+            next = narrowing.after(Duration.ofMillis(Long.parseLong(round)).toNanos(), distance);
         }
-        assertThat(next).isEqualTo(expected);
+        return next;
     }
 }

@@ -25,7 +25,7 @@ class SuspectTest {
                 .position(0)
                 .body(ByteBuffer.wrap(new byte[] {(byte) value}))
                 .end(Part.VALUE);
-        return new KeyState(type, Expiry.NEVER, tally, 1_000, true);
+        return new KeyState(type, Expiry.NEVER, tally, 1_000, true, Size.NONE);
     }
 
     private Suspect.Verdict at(double seconds, int source, int target) {
@@ -112,7 +112,7 @@ class SuspectTest {
 
     @Test
     void whatCannotBeReadAsAWholeIsUnsettled() {
-        KeyState torn = new KeyState("hash", Expiry.NEVER, new ValueDigest(KEY.hash()), 0, false);
+        KeyState torn = new KeyState("hash", Expiry.NEVER, new ValueDigest(KEY.hash()), 0, false, Size.NONE);
         assertThat(suspect.look(torn, torn, 0, 0)).isEqualTo(AGAIN);
         assertThat(suspect.look(torn, torn, 9 * SECOND, 9 * SECOND)).isEqualTo(AGAIN);
         assertThat(suspect.look(torn, torn, 10 * SECOND, 10 * SECOND)).isEqualTo(UNSETTLED);

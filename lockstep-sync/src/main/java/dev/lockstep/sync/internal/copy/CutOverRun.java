@@ -123,7 +123,7 @@ final class CutOverRun implements AutoCloseable {
         begun.compareAll();
         awaitInStep();
         connect(); // before the last rounds: keys that change while it connects would lengthen the pause
-        boolean mayBeEqual = begun.narrow();
+        boolean mayBeEqual = begun.narrow(pause.pauses());
         String lostTrack = baselineNow().equals(before) ? begun.lostTrack() : "a failure interrupted the copy";
         Step next = CutOverDecision.afterEarlyComparison(++comparisons, mayBeEqual, lostTrack);
         if (next == Step.COMPARE_EARLY) {
@@ -190,6 +190,9 @@ final class CutOverRun implements AutoCloseable {
                 + " ...");
         setbacksBefore = baseline == null ? copier.setbacks() : baseline.setbacks();
         boolean equal = comparison == null ? proof.holds() : comparison.holds();
+        if (comparison != null) {
+            comparison.report();
+        }
         String writtenTo = writtenTo();
         positions = pause.checkNow();
         copy.throwFailure();

@@ -25,16 +25,26 @@ public interface EarlyProof {
         /**
          * Compares the keys that have changed since, until the rest fits into a short pause.
          *
+         * @param pauses whether the source's clients will wait in a pause; if not, a slow rest is only told
          * @return false if the two sides are already known not to be equal
          */
-        boolean narrow() throws InterruptedException;
+        boolean narrow(boolean pauses) throws InterruptedException;
+
+        /** Compares the keys that have changed once, so that few are left. Call it again and again while writes go on. */
+        void keepUp() throws InterruptedException;
 
         /** Why the comparison no longer knows which keys have changed; null while it does. */
         @Nullable
         String lostTrack();
 
-        /** Compares the rest. The source's writes must be paused, and the target must have all of them. */
+        /**
+         * Compares the rest. The source's writes must have ended, and the target must have all of them. If a write came meanwhile, the
+         * answer means nothing, and the caller may ask again.
+         */
         boolean holds() throws InterruptedException;
+
+        /** Gives the user what the last call of {@link #holds} has found. */
+        void report();
 
         @Override
         void close();

@@ -1,0 +1,25 @@
+package dev.lockstep.sync.verify;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.sync.internal.server.Distance;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class ReadAheadTest {
+
+    @ParameterizedTest(name = "{0} ms, a heap of {1} MB")
+    @CsvSource(delimiter = '|', textBlock = """
+            0    | 256  | 1  | 1 | 6
+            30   | 256  | 11 | 8 | 12
+            150  | 256  | 51 | 8 | 24
+            150  | 40   | 51 | 8 | 6
+            5000 | 8192 | 64 | 8 | 24
+            """)
+    void aFartherServerIsAskedForMoreAtOnceUpToALimit(long millis, long heap, int pages, int perScan, int batches) {
+        Distance distance = new Distance(millis);
+        assertThat(ReadAhead.pages(distance)).isEqualTo(pages);
+        assertThat(ReadAhead.pagesPerScan(distance)).isEqualTo(perScan);
+        assertThat(ReadAhead.batches(distance, heap << 20)).isEqualTo(batches);
+    }
+}
