@@ -50,6 +50,7 @@ public final class Planner {
     private ArrivalTimes.Part arrived = new ArrivalTimes.Part(0, OptionalLong.empty());
 
     private boolean delaysExpiry;
+    private boolean claimsDeletedEntries;
     private Supplier<List<String>> fenceKeys = List::of;
 
     /**
@@ -72,6 +73,14 @@ public final class Planner {
     /** Names further own keys that a swap of databases must leave in database 0. */
     public void keepInPlace(Supplier<List<String>> keys) {
         fenceKeys = keys;
+    }
+
+    /**
+     * Says that the source is older than Redis 7.0. Its XCLAIM keeps a deleted entry pending, while a later release drops the entry and
+     * replies with nothing. So that reply shows a difference.
+     */
+    public void expectClaimsOfDeletedEntries() {
+        claimsDeletedEntries = true;
     }
 
     public boolean delaysExpiry() {
@@ -169,9 +178,12 @@ public final class Planner {
 
         @Override
         public void visit(Effect.OneSlot one) {
-            add(
-                    one.command(),
-                    mayExistAlready ? ExpectedReply.ANY : one.command().reply());
+            SlotCommand command = one.command();
+            if (claimsDeletedEntries && command.command() == ReplicatedCommand.XCLAIM) {
+                add(command, ExpectedReply.SOMETHING);
+            } else {
+                add(command, mayExistAlready ? ExpectedReply.ANY : command.reply());
+            }
         }
 
         @Override

@@ -169,6 +169,10 @@ final class SourceReader implements AutoCloseable {
         return nodes.of(shard).askOrError(question);
     }
 
+    boolean isRedisBefore7() {
+        return nodes.isRedisBefore7(shard);
+    }
+
     Deployment deployment() {
         return nodes.deployment();
     }

@@ -71,6 +71,9 @@ final class StreamFollower {
                 context.wallClock(),
                 generation.arrivals());
         planner.keepInPlace(context.fence()::keys);
+        if (session.reader().isRedisBefore7()) {
+            planner.expectClaimsOfDeletedEntries();
+        }
         CatchUp catchUp = new CatchUp(recordWriter, planner, doubts, session, generation);
         StreamCopy copy = new StreamCopy(
                 session,

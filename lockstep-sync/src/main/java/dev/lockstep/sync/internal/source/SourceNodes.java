@@ -16,6 +16,7 @@ import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.internal.ServerVersion;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -125,6 +126,14 @@ public final class SourceNodes implements AutoCloseable {
     /** Of the farthest node that is connected. */
     public Distance distance() {
         return connected.values().stream().map(ServerConnection::distance).reduce(Distance.NONE, Distance::max);
+    }
+
+    /** Whether any node of a shard was last seen with a release before 7.0. It asks no server. */
+    public boolean isRedisBefore7(String name) {
+        Shard shard = source.shard(name);
+        return shard != null
+                && shard.nodes()
+                        .anyMatch(node -> ServerVersion.parse(node.version()).isRedisBefore(7, 0));
     }
 
     public Deployment deployment() {

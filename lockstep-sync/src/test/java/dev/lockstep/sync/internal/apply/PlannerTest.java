@@ -13,6 +13,7 @@ import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.ExpiryGrace;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
+import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.spool.ArrivalTimes;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -94,6 +95,16 @@ class PlannerTest {
         assertThat(texts(plan(planner(ONE), unit(1, CommandWords.of("HSET", own, "1", "x"))), 0))
                 .as("in another database it is data")
                 .hasSize(1);
+    }
+
+    @Test
+    void aClaimThatTheTargetDropsShowsADifferenceOnlyIfTheSourceIsOld() {
+        Planner planner = planner(ONE);
+        Unit claim = unit(0, CommandWords.of("XCLAIM", "s", "g", "c", "0", "1-1", "FORCE", "JUSTID"));
+        Reply dropped = new Reply.Many(List.of());
+        assertThat(plan(planner, claim).local().get(0).get(0).mismatch(dropped)).isNull();
+        planner.expectClaimsOfDeletedEntries();
+        assertThat(plan(planner, claim).local().get(0).get(0).mismatch(dropped)).isNotNull();
     }
 
     @Test
