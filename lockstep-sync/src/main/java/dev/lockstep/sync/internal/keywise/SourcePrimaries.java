@@ -38,6 +38,7 @@ import org.jspecify.annotations.Nullable;
 final class SourcePrimaries implements AutoCloseable {
 
     private static final CommandWords ROLE = CommandWords.of("INFO", "replication");
+    private static final CommandWords ROLE_AND_RUN_ID = CommandWords.of("INFO");
     private static final CommandWords KEYSPACE = CommandWords.of("INFO", "keyspace");
     private static final CommandWords NODES = CommandWords.of("CLUSTER", "NODES");
     private static final String NO_HISTORY = "0".repeat(40);
@@ -60,6 +61,8 @@ final class SourcePrimaries implements AutoCloseable {
     private final Map<Primary, String> formerHistories = new HashMap<>();
 
     private long ownerChanges;
+    /** Such a service may replace its server, and keep the connections open. */
+    private boolean hidesHistory;
 
     SourcePrimaries(ServerAccess source) {
         this.source = source;
@@ -76,6 +79,7 @@ final class SourcePrimaries implements AutoCloseable {
                     connection.askOrError("CLIENT", "NO-TOUCH", "ON");
                 }
                 String runId = server.field("run_id");
+                hidesHistory |= each.getValue().info() == null;
                 kept = all.add(new Primary(each.getKey(), connection, Objects.requireNonNullElse(runId, "")));
             } finally {
                 if (!kept) {
@@ -283,7 +287,7 @@ final class SourcePrimaries implements AutoCloseable {
 
         void send() {
             select(0);
-            commands.add(ROLE);
+            commands.add(hidesHistory ? ROLE_AND_RUN_ID : ROLE);
             sent = primary.connection().sendAll(commands);
         }
 
@@ -299,6 +303,9 @@ final class SourcePrimaries implements AutoCloseable {
             String role = info.field("role");
             if (role != null && !role.equals("master")) {
                 throw suspect(primary, primary.address() + " is not a primary of the source any more");
+            }
+            if (hidesHistory && !primary.runId().equals(info.field("run_id"))) {
+                throw suspect(primary, "another server answers at " + primary.address() + " of the source");
             }
             // No feed reports the keys that the server loaded while it was a replica.
             String former = Objects.requireNonNullElse(info.field("master_replid2"), NO_HISTORY);

@@ -21,7 +21,10 @@ public final class Canaries {
      *
      * A server that restarts from an RDB or AOF without the latest writes still has its canaries. The shard's record is on another
      * server, and still claims the lost writes. So the record is also written beside each canary, where it falls back together with
-     * the data. The copy resumes from the earliest of these records. The checkpoints say what other servers hold beyond that. */
+     * the data. The copy resumes from the earliest of these records. The checkpoints say what other servers hold beyond that.
+     *
+     * A service that hides its replication ID may also keep the connections open through a failover. Later transactions then move
+     * the checkpoints past the writes that were lost. So there a canary holds only for the server that it was written to. */
 
     static final int EVERY = 64;
     private static final String LOST = "the target was emptied, or a server of it has come back without its data";
@@ -38,7 +41,11 @@ public final class Canaries {
         this.primaries = primaries;
         this.record = record;
         this.field = TargetStore.field(record.shardNumber()) + ":sign";
-        this.value = Long.toString(record.copyId());
+        this.value = valueNow();
+    }
+
+    private String valueNow() {
+        return record.copyId() + primaries.runIdsWithoutHistory();
     }
 
     public void write() throws RetryLaterException, InterruptedException {
@@ -80,6 +87,10 @@ public final class Canaries {
     /** Checks once a second, without waiting, and throws {@link DivergenceException} if a canary was missing. */
     void poll(long now) {
         if (asked.isEmpty() && now - askedAt >= POLL_NANOS) {
+            if (!value.equals(valueNow())) {
+                throw new DivergenceException(
+                        "the target has another server now, and does not show which writes that has");
+            }
             askedAt = now;
             asked.addAll(send("HGET", field));
         } else if (!asked.isEmpty() && asked.stream().allMatch(CompletableFuture::isDone)) {

@@ -21,6 +21,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * One source shard's connections to all primaries of the target. The first failure or change of topology ends them all. Confined to
@@ -246,6 +248,15 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
                 throw new RetryLaterException(primary.node() + " is not a primary of the target any more");
             }
         }
+    }
+
+    /** Of the primaries that show no replication ID, each after a blank. Usually empty. */
+    String runIdsWithoutHistory() {
+        return target.shardsWithSlots().stream()
+                .flatMap(shard -> Stream.ofNullable(shard.primary()))
+                .filter(primary -> primary.info() == null && primary.runId() != null)
+                .map(primary -> " " + primary.runId())
+                .collect(Collectors.joining());
     }
 
     @Override
