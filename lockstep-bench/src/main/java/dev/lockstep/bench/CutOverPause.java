@@ -66,13 +66,17 @@ public final class CutOverPause {
         }
     }
 
+    /** Replaces all data by so many strings. */
+    static void fill(LocalDeployment source, int keys) {
+        source.primary().command("FLUSHALL");
+        for (int first = 1; first <= keys; first += 50_000) {
+            source.primary().command("EVAL", FILL, "0", "" + first, "" + Math.min(keys, first + 49_999));
+        }
+    }
+
     private String row(int keys) throws InterruptedException, IOException {
         int written = Math.max(1, options.number("--keys") / 2 / TYPES_WRITTEN);
-        source.primary().command("FLUSHALL");
-        int resting = keys - written * TYPES_WRITTEN;
-        for (int first = 1; first <= resting; first += 50_000) {
-            source.primary().command("EVAL", FILL, "0", "" + first, "" + Math.min(resting, first + 49_999));
-        }
+        fill(source, keys - written * TYPES_WRITTEN);
         List<Double> brief = new ArrayList<>();
         List<Double> whole = new ArrayList<>();
         for (int round = 0; round < options.number("--rounds"); round++) {

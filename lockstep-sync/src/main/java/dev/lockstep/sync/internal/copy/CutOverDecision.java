@@ -18,7 +18,10 @@ final class CutOverDecision {
      * has reached them holds everything. The proof checks that before anything is removed.
      *
      * An early comparison relies on the stream to name every change. A setback of the copy, or a new history of the source, may leave
-     * a gap in that. So either one voids what was compared before. */
+     * a gap in that. So either one voids what was compared before.
+     *
+     * If the operator stops the writers, nothing holds a write back. Each step until the end of the copy then returns to AWAIT_STOP
+     * after a write. */
 
     private static final int COMPARISONS = 3;
     private static final Duration LONGEST_WAIT = Duration.ofSeconds(30);
@@ -27,7 +30,10 @@ final class CutOverDecision {
     enum Step {
         /** Compare all keys while writes go on, and then those that have changed, until few are left. */
         COMPARE_EARLY,
+        /** Pause the writes, or begin to check that the user has stopped them. */
         PAUSE,
+        /** Instead of {@link #PAUSE}: ask the operator to stop the writers, and wait until the source is quiet. */
+        AWAIT_STOP,
         /** Wait until the target has all that the source had when its writes were paused. */
         APPLY_THE_REST,
         COMPARE,
@@ -41,7 +47,12 @@ final class CutOverDecision {
     }
 
     /** The count of setbacks and the replication id of each shard. Neither may change once an early comparison has begun. */
-    record Baseline(long setbacks, Map<String, String> histories) {}
+    record Baseline(long setbacks, Map<String, String> histories) {
+
+        boolean isHistoryOf(List<PausedAt> positions) {
+            return positions.stream().allMatch(at -> at.history().equals(histories.get(at.shard())));
+        }
+    }
 
     private CutOverDecision() {}
 
@@ -49,12 +60,12 @@ final class CutOverDecision {
      * @param attempt counts the early comparisons from 1
      * @param lostTrack why the comparison no longer knows which keys have changed; null if it does
      */
-    static Step afterEarlyComparison(int attempt, boolean mayBeEqual, @Nullable String lostTrack) {
+    static Step afterEarlyComparison(WriteStop stop, int attempt, boolean mayBeEqual, @Nullable String lostTrack) {
         if (!mayBeEqual) {
             return Step.REPORT_UNEQUAL;
         }
         if (lostTrack == null) {
-            return Step.PAUSE;
+            return endOfWrites(stop);
         }
         if (attempt == COMPARISONS) {
             throw new SyncException("The comparison began " + COMPARISONS + " times, and each time lost track of"
@@ -65,11 +76,13 @@ final class CutOverDecision {
         return Step.COMPARE_EARLY;
     }
 
+    static Step endOfWrites(WriteStop stop) {
+        return stop == WriteStop.ASK ? Step.AWAIT_STOP : Step.PAUSE;
+    }
+
     /** @param since the baseline of the early comparison; null if there was none */
     static Step afterPause(@Nullable Baseline since, List<PausedAt> positions) {
-        if (since != null
-                && positions.stream()
-                        .anyMatch(at -> !at.history().equals(since.histories().get(at.shard())))) {
+        if (since != null && !since.isHistoryOf(positions)) {
             throw new SyncException("A primary of the source was replaced while the two were compared. The source"
                     + " takes writes again, and the copy is unchanged; start the cut-over again");
         }
@@ -120,14 +133,38 @@ final class CutOverDecision {
         return equal ? Step.APPLY_THE_PINGS : Step.REPORT_UNEQUAL;
     }
 
-    static Step afterEndOfCopy(@Nullable String lacking, @Nullable String writtenTo, boolean hindered) {
+    /**
+     * As {@link #afterComparison}, if the operator was asked to stop the writers.
+     *
+     * @param quiet whether the source is known to have taken no write since the rest began to be applied
+     */
+    static Step afterComparisonInQuiet(boolean equal, boolean quiet, boolean hindered) {
+        return quiet && !hindered ? afterComparison(equal, null, false) : Step.AWAIT_STOP;
+    }
+
+    static Step afterEndOfCopy(WriteStop stop, @Nullable String lacking, @Nullable String writtenTo, boolean hindered) {
         requireNoSetback(hindered);
         if (lacking != null) {
             throw new SyncException(
                     "The copy ended before the cut-over was done. The source takes writes again; start it again");
         }
+        if (stop == WriteStop.ASK && writtenTo != null) {
+            throw new SyncException("A client has written to " + writtenTo + " of the source just as the copy ended;"
+                    + " expected that all writers had stopped. Do not switch to the target. Start the copy again, and"
+                    + " then the cut-over");
+        }
         requireNoWrite(writtenTo);
         return Step.HAND_OVER;
+    }
+
+    /** @param writtenTo a primary that has run a write since the copy ended; null if none has */
+    static void afterHandOverInQuiet(@Nullable String writtenTo) {
+        if (writtenTo != null) {
+            throw new SyncException(
+                    "A client has written to " + writtenTo + " of the source while the target was handed"
+                            + " over; expected that all writers had stopped. The target lacks that write, and is not a copy any"
+                            + " more. Do not switch to it. Stop that client, and copy again");
+        }
     }
 
     private static void requireNoWrite(@Nullable String writtenTo) {

@@ -5,12 +5,12 @@ import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
-import dev.lockstep.sync.internal.server.CommandStats;
 import dev.lockstep.sync.internal.server.CommandTrial;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.source.ChangeDetection;
+import dev.lockstep.sync.internal.source.WriteCounts;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
@@ -150,17 +150,20 @@ public final class CutOverChecks {
     private List<Finding> ofStoppedWrites() throws RetryLaterException, InterruptedException {
         for (NodeAddress node : source.primaries()) {
             try (ServerConnection probe = source.probe(node)) {
-                Reply counters = Readiness.ask(probe, CommandWords.of("INFO", "commandstats"));
-                if (CommandStats.calls(counters.info().text()).isEmpty()) {
+                List<Reply> counters = new ArrayList<>();
+                for (CommandWords question : WriteCounts.QUESTIONS) {
+                    counters.add(Readiness.ask(probe, question));
+                }
+                if (!WriteCounts.areShown(counters)) {
                     return List.of(new Finding(
                             Weight.FAILS,
                             node
-                                    + " of the source does not count its commands (INFO commandstats), so nothing can prove"
-                                    + " that nobody writes there",
+                                    + " of the source does not count its commands (INFO commandstats) or its changes"
+                                    + " (rdb_changes_since_last_save), so nothing can prove that nobody writes there",
                             "Stop the application, and compare with lockstep verify"));
                 }
             }
         }
-        return List.of(new Finding(Weight.OK, "The source's command counters can show that nobody writes", ""));
+        return List.of(new Finding(Weight.OK, "The source's counters can show that nobody writes", ""));
     }
 }

@@ -32,16 +32,18 @@ class CutOverDecisionTest {
 
     @ParameterizedTest
     @CsvSource({
-        // attempt, may be equal, lost track, outcome
-        "1, true,  ,        PAUSE",
-        "3, true,  ,        PAUSE",
-        "1, false, ,        REPORT_UNEQUAL",
-        "3, false, a flush, REPORT_UNEQUAL",
-        "2, true,  a flush, COMPARE_EARLY",
-        "3, true,  a flush, The comparison began 3 times",
+        // stop, attempt, may be equal, lost track, outcome
+        "ASK,   1, true,  ,        AWAIT_STOP",
+        "PAUSE, 1, true,  ,        PAUSE",
+        "PAUSE, 3, true,  ,        PAUSE",
+        "PAUSE, 1, false, ,        REPORT_UNEQUAL",
+        "PAUSE, 3, false, a flush, REPORT_UNEQUAL",
+        "PAUSE, 2, true,  a flush, COMPARE_EARLY",
+        "PAUSE, 3, true,  a flush, The comparison began 3 times",
     })
-    void afterAnEarlyComparison(int attempt, boolean mayBeEqual, @Nullable String lostTrack, String outcome) {
-        assertThat(outcome(() -> CutOverDecision.afterEarlyComparison(attempt, mayBeEqual, lostTrack)))
+    void afterAnEarlyComparison(
+            WriteStop stop, int attempt, boolean mayBeEqual, @Nullable String lostTrack, String outcome) {
+        assertThat(outcome(() -> CutOverDecision.afterEarlyComparison(stop, attempt, mayBeEqual, lostTrack)))
                 .startsWith(outcome);
     }
 
@@ -105,14 +107,30 @@ class CutOverDecisionTest {
 
     @ParameterizedTest
     @CsvSource({
-        // lacking, written to, hindered, outcome
-        ",     ,    false, HAND_OVER",
-        "Some, ,    false, The copy ended before the cut-over was done",
-        ",     a:1, false, A client has written to a:1",
-        ",     ,    true,  The target was lost for a moment",
+        // equal, quiet, hindered, outcome
+        "true,  true,  false, APPLY_THE_PINGS",
+        "false, true,  false, REPORT_UNEQUAL",
+        "true,  false, false, AWAIT_STOP",
+        "false, false, false, AWAIT_STOP",
+        "false, true,  true,  AWAIT_STOP",
     })
-    void afterTheEndOfTheCopy(@Nullable String lacking, @Nullable String writtenTo, boolean hindered, String outcome) {
-        assertThat(outcome(() -> CutOverDecision.afterEndOfCopy(lacking, writtenTo, hindered)))
+    void afterTheComparisonInAQuiet(boolean equal, boolean quiet, boolean hindered, Step next) {
+        assertThat(CutOverDecision.afterComparisonInQuiet(equal, quiet, hindered))
+                .isEqualTo(next);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        // stop, lacking, written to, hindered, outcome
+        "PAUSE,   ,     ,    false, HAND_OVER",
+        "PAUSE,   Some, ,    false, The copy ended before the cut-over was done",
+        "STOPPED, ,     a:1, false, A client has written to a:1 of the source during",
+        "ASK,     ,     a:1, false, A client has written to a:1 of the source just as the copy ended",
+        "PAUSE,   ,     ,    true,  The target was lost for a moment",
+    })
+    void afterTheEndOfTheCopy(
+            WriteStop stop, @Nullable String lacking, @Nullable String writtenTo, boolean hindered, String outcome) {
+        assertThat(outcome(() -> CutOverDecision.afterEndOfCopy(stop, lacking, writtenTo, hindered)))
                 .startsWith(outcome);
     }
 }

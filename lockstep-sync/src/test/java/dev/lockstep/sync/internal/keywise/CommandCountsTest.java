@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.sync.internal.keywise.CommandCounts.Unreported;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.source.ChangeDetection;
-import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -36,13 +35,5 @@ class CommandCountsTest {
     @Test
     void countersThatWereResetHideAnything() {
         assertThat(counts(1).since(counts(9), ChangeDetection.Kind.TRACKING)).containsOnly(Unreported.EVERYTHING);
-    }
-
-    @Test
-    void writesAreKnownWithoutTheServersDescription() {
-        assertThat(List.of("set", "xgroup|create", "blpop", "spop", "flushall", "function|load"))
-                .allMatch(WriteCounts::isKnownToWrite);
-        assertThat(List.of("get", "dump", "multi", "exec", "select", "ping", "info", "eval", "config|get"))
-                .noneMatch(WriteCounts::isKnownToWrite);
     }
 }

@@ -1,0 +1,182 @@
+package dev.lockstep.bench;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.sync.CutOver;
+import dev.lockstep.sync.CutOverListener;
+import dev.lockstep.sync.CutOverOrder;
+import dev.lockstep.sync.Sync;
+import dev.lockstep.sync.SyncSettings;
+import dev.lockstep.sync.verify.Verify;
+import dev.lockstep.topology.Deployment;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+
+/** Measures how long an application is down in the cut-over of a source that cannot pause writes. Prints a Markdown table. */
+public final class CutOverDowntime {
+
+    private static final List<Options.Spec> OPTIONS = List.of(
+            new Options.Spec("--rounds", "cut-overs by order for each number of keys", 3, 1),
+            new Options.Spec("--restarts", "cut-overs by a restart with --writes-stopped, for the least number", 1, 0),
+            new Options.Spec("--keys", "the least number of keys", 300_000, 1),
+            new Options.Spec("--sizes", "how many numbers of keys, each ten times the one before", 2, 1),
+            new Options.Spec("--distance", "the round trip to each side, in milliseconds", 30, 0),
+            new Options.Spec("--rate", "writes per second", 2_000, 1));
+
+    private static final int KEYS_OF_EACH_TYPE = 500;
+    private static final Duration LIVE_WITHIN = Duration.ofHours(1);
+
+    private final LocalDeployment source;
+    private final LocalDeployment target;
+    private final Deployment from;
+    private final Deployment to;
+    private final Options options;
+
+    private CutOverDowntime(LocalDeployment source, LocalDeployment target, Options options) {
+        this.source = source;
+        this.target = target;
+        this.from = Servers.deployment(source).build();
+        this.to = Servers.deployment(target).build();
+        this.options = options;
+    }
+
+    public static void main(String... arguments) throws InterruptedException, IOException {
+        run(System.out, arguments);
+    }
+
+    static void run(PrintStream out, String... arguments) throws InterruptedException, IOException {
+        Options options = Options.parse(CutOverDowntime.class, OPTIONS, arguments);
+        try (LocalDeployment source = start(options);
+                LocalDeployment target = start(options)) {
+            source.primary().command("ACL", "SETUSER", "default", "-psync", "-sync");
+            out.printf(
+                    Locale.ROOT,
+                    "%s; %,d writes per second; %d ms to each side.%n%n",
+                    source.serverVersion(),
+                    options.number("--rate"),
+                    options.number("--distance"));
+            out.println("| Keys | Way | Cut-overs | Median downtime, s | Longest, s |");
+            out.println("|---|---|---|---|---|");
+            CutOverDowntime bench = new CutOverDowntime(source, target, options);
+            int keys = options.number("--keys");
+            for (int size = 0; size < options.number("--sizes"); size++, keys *= 10) {
+                CutOverPause.fill(source, keys);
+                out.println(bench.row(keys, true, options.number("--rounds")));
+                if (size == 0 && options.number("--restarts") > 0) {
+                    out.println(bench.row(keys, false, options.number("--restarts")));
+                }
+            }
+        }
+    }
+
+    private static LocalDeployment start(Options options) {
+        LocalDeployment server =
+                LocalRedis.standalone().links(true).config("appendonly", "no").start();
+        server.distance(Duration.ofMillis(options.number("--distance")));
+        return server;
+    }
+
+    private String row(int keys, boolean byOrder, int rounds) throws InterruptedException, IOException {
+        List<Double> seconds = new ArrayList<>();
+        for (int round = 0; round < rounds; round++) {
+            seconds.add(downtimeSeconds(byOrder));
+        }
+        return String.format(
+                Locale.ROOT,
+                "| %,d | %s | %d | **%,.2f** | %,.2f |",
+                keys,
+                byOrder ? "`lockstep cut-over`" : "Restart with `--cut-over --writes-stopped`",
+                rounds,
+                Ratios.median(seconds.stream()),
+                Collections.max(seconds));
+    }
+
+    /** Copies everything to the emptied target, and cuts over. */
+    private double downtimeSeconds(boolean byOrder) throws InterruptedException, IOException {
+        target.primary().command("FLUSHALL", "ASYNC");
+        Path spool = Files.createTempDirectory("lockstep-bench");
+        SyncSettings settings = Sync.from(from).to(to).spool(spool);
+        try (Application application = new Application()) {
+            return byOrder ? byOrder(settings, application) : byRestart(settings, application);
+        } finally {
+            LockstepCopier.remove(spool);
+        }
+    }
+
+    private double byOrder(SyncSettings settings, Application application) throws InterruptedException {
+        try (Sync sync = settings.start()) {
+            awaitLive(sync);
+            sync.acceptOrders(Verify.between(from, to), CutOverListener.NONE);
+            CutOverListener operator = new CutOverListener() {
+                @Override
+                public void stopTheWriters() {
+                    application.close();
+                }
+            };
+            return downtime(
+                    CutOverOrder.to(to).pause(false).listener(operator).give().cutOver(), application);
+        }
+    }
+
+    private double byRestart(SyncSettings settings, Application application) throws InterruptedException {
+        try (Sync sync = settings.start()) {
+            awaitLive(sync);
+        }
+        application.close();
+        try (Sync sync = settings.writesStopped(true).start()) {
+            return downtime(
+                    sync.cutOver(Duration.ZERO, Verify.between(from, to).liveProof(result -> {}), line -> {}),
+                    application);
+        }
+    }
+
+    private static void awaitLive(Sync sync) throws InterruptedException {
+        if (!sync.awaitInStep(LIVE_WITHIN)) {
+            throw new IllegalStateException("The copy did not become live: " + sync.progress());
+        }
+    }
+
+    private double downtime(CutOver end, Application application) {
+        double seconds = (System.nanoTime() - application.lastWriteAt) / 1e9;
+        Object lastWrite = source.primary().command("GET", MixedWrites.MARK);
+        if (!end.done() || !Objects.equals(lastWrite, target.primary().command("GET", MixedWrites.MARK))) {
+            throw new IllegalStateException("The target is not equal to the source after the cut-over: " + end);
+        }
+        return seconds;
+    }
+
+    /** Writes to the source from nearby, until it is closed. */
+    private final class Application implements AutoCloseable {
+        private volatile boolean stopped;
+        private volatile long lastWriteAt;
+        private final CompletableFuture<Void> done =
+                CompletableFuture.runAsync(this::write, task -> new Thread(task, "bench-writes").start());
+
+        private void write() {
+            try (MixedWrites writes = new MixedWrites(source.primary().directPort(), KEYS_OF_EACH_TYPE)) {
+                while (!stopped) {
+                    writes.run(options.number("--rate"), Duration.ofMillis(100).toNanos(), () -> {});
+                    lastWriteAt = System.nanoTime();
+                }
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+
+        @Override
+        public void close() {
+            stopped = true;
+            done.join();
+        }
+    }
+}
