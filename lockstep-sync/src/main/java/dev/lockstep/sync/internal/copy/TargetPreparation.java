@@ -96,7 +96,7 @@ final class TargetPreparation {
                 }
             } else if (options.existing == Existing.WIPE) {
                 existing.warnOfWipe();
-                context.wipe().request(source.identity());
+                context.wipe().request(this::wipe);
             }
             if (isOtherSource) {
                 LOG.warn(
@@ -131,6 +131,11 @@ final class TargetPreparation {
 
     private static SyncException notPrepared(RetryLaterException why) {
         return new SyncException("The target could not be prepared: " + why.getMessage() + ". Start again", why);
+    }
+
+    private void wipe(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        new ExistingKeys(primaries, context).wipe();
+        new TargetStore(primaries).write(context.selection(), source.identity()); // a flush removes these too
     }
 
     /** Deletes the records of a new copy that does not begin. A copy that had begun earlier keeps them, to resume later. */

@@ -167,7 +167,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
                 announced = detection.kind();
                 announce.accept(detection);
             }
-            setup.context().wipe().runIfDue(target, setup.context());
+            setup.context().wipe().runIfDue(target);
             marks.dropAll();
             KeywiseSession session = new KeywiseSession(setup, source, target, detection, marks, requests);
             try (session) {

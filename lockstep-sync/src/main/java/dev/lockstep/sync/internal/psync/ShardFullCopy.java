@@ -44,7 +44,7 @@ final class ShardFullCopy {
 
     /** Records in the target that a new full copy has begun. The snapshot must have passed the {@link SnapshotChecks}. */
     void begin(ShardRecordWriter recordWriter, KeysInDoubt doubts) throws RetryLaterException, InterruptedException {
-        context.wipe().runIfDue(session.primaries(), context);
+        context.wipe().runIfDue(session.primaries());
         session.evictions().begin();
         StreamStart origin = generation.origin();
         ShardRecord begun = new ShardRecord(
