@@ -108,6 +108,8 @@ class KeywiseIT {
             {"XGROUP CREATE stream g 0", "XREADGROUP GROUP g c STREAMS stream >"},
             {"XACK stream g 1-1"},
             {"PFCOUNT hll"},
+            {"PFADD hll c"},
+            {"PFCOUNT hll"},
             {"SELECT 2", "MOVE z 3"},
             {"SELECT 2", "FLUSHDB"},
             {"SWAPDB 1 3"}

@@ -9,7 +9,6 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.server.CommandStats;
-import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -57,6 +56,12 @@ class KeywiseLoadIT {
             script(source, "for i = 1, 200000 do redis.call('ZADD', 'ranking', i, 'player:' .. i) end");
             script(source, "for i = 1, 100000 do redis.call('SADD', 'still', 'player:' .. i) end");
             try (AutoCloseable writes = KeywiseLimitsIT.repeating(source, "ZINCRBY ranking 1 player:7", "INCR n")) {
+                assertThat(between(source, target).preflight().findings())
+                        .filteredOn(finding -> finding.seen().contains("too large for how often"))
+                        .singleElement()
+                        .satisfies(finding -> assertThat(finding.seen()).contains("'ranking'"))
+                        .returns(Preflight.Weight.WARNING, Preflight.Finding::weight);
+
                 try (Sync sync = Copies.inStep(between(source, target), BOUND)) {
                     long began = System.nanoTime();
                     long before = dumpMicros(source);
@@ -144,16 +149,14 @@ class KeywiseLoadIT {
     void aUserWithoutXinfoStillGetsEveryChange() throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
-            KeywiseIT.allowAllBut(source, "-psync -xinfo");
-            run(source, "XADD s 1-1 f v");
-            SyncSettings settings = Sync.from(Deployment.parse(KeywiseIT.asCopier(source.uri()) + Copies.SLOW))
-                    .to(Deployment.parse(target.uri() + Copies.SLOW))
-                    .spool(spool);
-            try (Sync sync = Copies.inStep(settings, BOUND)) {
+            run(source, "ACL SETUSER default -psync -xinfo", "XADD s 1-1 f v");
+            try (Sync sync = Copies.inStep(between(source, target), BOUND)) {
                 for (String change : List.of("XGROUP CREATE s g 0", "XREADGROUP GROUP g a STREAMS s >")) {
                     run(source, change);
-                    assertEqual(sync, source, target, 1);
+                    Copies.awaitInStep(sync, BOUND);
                 }
+                assertThat(target.primary().command("XPENDING", "s", "g"))
+                        .isEqualTo(source.primary().command("XPENDING", "s", "g"));
             }
         }
     }

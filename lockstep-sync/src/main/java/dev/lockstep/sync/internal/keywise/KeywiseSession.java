@@ -149,7 +149,11 @@ final class KeywiseSession implements AutoCloseable {
         List<DatabaseKey> rested =
                 round == null || (urgent && isAuditOnly()) ? List.of() : round.takeRested(roundMayRead);
         int marked = markedKeys.copy(pace.batch(), urgent);
-        markedKeys.copyRested(pace.batch());
+        // At a distance the rest of the turn would add many round trips to a downtime that has just begun.
+        urgent = inStepRequests.isUrgent();
+        if (!urgent) {
+            markedKeys.copyRested(pace.batch());
+        }
         if (!rested.isEmpty()) {
             follow(urgent ? copier.copy(rested, false, KeyCopier.Large.READ) : markedKeys.copyAndPay(rested, false));
         }

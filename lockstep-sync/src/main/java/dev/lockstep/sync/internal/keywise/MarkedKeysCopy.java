@@ -107,7 +107,8 @@ final class MarkedKeysCopy {
                 .forEach(primary ->
                         restEnded.put(primary.shard(), setup.budget().restsUntil(primary.shard(), context.now())));
         Outcome outcome = copyAndPay(inOrder(keys), true);
-        outcome.unread().forEach(key -> marks.postpone(key, keys.get(key)));
+        // Confirmed, because a summary does not show all that a round suspects.
+        outcome.unread().forEach(key -> marks.postpone(key, markOf(key, keys).confirmed()));
         marks.finish();
         for (Work work : outcome.work()) {
             long since = markOf(work.key(), keys).since();

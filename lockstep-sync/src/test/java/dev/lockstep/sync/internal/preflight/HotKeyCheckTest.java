@@ -1,0 +1,15 @@
+package dev.lockstep.sync.internal.preflight;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class HotKeyCheckTest {
+
+    @ParameterizedTest(name = "{0} bytes, {1} changes: {2}")
+    @CsvSource({"20000000, 2, true", "3000000, 20, true", "3000000, 2, false", "100000, 5000, false"})
+    void aKeyIsNamedIfItChangesAgainWithinANotableRest(long bytes, int changes, boolean named) {
+        assertThat(HotKeyCheck.isTooLarge(bytes, changes)).isEqualTo(named);
+    }
+}
