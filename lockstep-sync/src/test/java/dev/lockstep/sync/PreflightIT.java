@@ -181,8 +181,8 @@ class PreflightIT {
             assertThat(texts(blind, Preflight.Weight.FAILS))
                     .hasSize(1)
                     .allMatch(text -> text.contains("of the target its user may not call wait, restore"));
-            assertThat(texts(blind, Preflight.Weight.WARNING))
-                    .anyMatch(text -> text.contains("its user may call replconf, psync"));
+            assertThat(texts(blind, Preflight.Weight.OK)).anyMatch(text -> text.contains("The source offers PSYNC"));
+            assertThat(blind.findings()).noneMatch(finding -> finding.seen().contains("may call replconf"));
             assertThat(target.primary().command("DBSIZE")).isEqualTo(0L);
         }
     }

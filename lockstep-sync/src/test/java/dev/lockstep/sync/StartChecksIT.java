@@ -193,6 +193,18 @@ class StartChecksIT {
     }
 
     @Test
+    void aNodeWithANameOfItsOwnIsPreferredToAReplica() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.cluster().shards(1).replicas(1).start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            NodeAddress primary =
+                    new NodeAddress(source.primary().host(), source.primary().port());
+            Copies.inStep(between(source.uri(), target.uri()).psyncCommand(primary, "psync"), BOUND)
+                    .close();
+            assertThat(Copies.fullCopies(source.replicas())).isEqualTo("sync_full:0");
+        }
+    }
+
+    @Test
     void whatWouldMakeTheCutOverFailIsFoundFirst() throws InterruptedException {
         Releases.assumeRedis7("6.2 cannot take one subcommand from a user");
         try (LocalDeployment source = LocalRedis.standalone().start();

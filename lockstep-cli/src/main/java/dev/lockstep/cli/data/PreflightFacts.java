@@ -52,7 +52,7 @@ record PreflightFacts(int schemaVersion, String from, String to, boolean ready, 
         output.line(verdict(obstacles, unchecked) + " Nothing was changed.");
     }
 
-    private static String verdict(long obstacles, long unchecked) {
+    static String verdict(long obstacles, long unchecked) {
         if (obstacles > 0) {
             return obstacles + (obstacles == 1 ? " thing stands" : " things stand") + " in the way.";
         }

@@ -1,17 +1,14 @@
 package dev.lockstep.sync.internal.preflight;
 
-import static dev.lockstep.sync.internal.command.Resp.ascii;
-
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.server.ExpiryTimes;
+import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.internal.ServerVersion;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -19,6 +16,11 @@ import java.util.stream.Stream;
 
 /** Checks that one side lets the comparison of a cut-over read it. */
 final class ComparisonRights {
+
+    private static final String GRANT = "Grant what the user reader has in docs/permissions.md";
+
+    /** The comparison sends these two only to a server that knows them. */
+    private static final CommandWords KNOWN = CommandWords.of("COMMAND", "INFO", "PEXPIRETIME", "FUNCTION");
 
     /** Each reads one type. A comparison can do without it if no key has that type. */
     private static final List<CommandWords> BY_TYPE = Stream.of(
@@ -46,7 +48,15 @@ final class ComparisonRights {
     static List<Finding> of(String side, ServerAccess access) throws RetryLaterException, InterruptedException {
         for (NodeAddress node : access.primaries()) {
             try (ServerConnection probe = access.probe(node)) {
-                List<CommandWords> always = always(Readiness.facts(probe).version());
+                Reply known = Readiness.ask(probe, KNOWN);
+                if (known instanceof Reply.Failure failure) {
+                    return List.of(new Finding(
+                            Weight.FAILS,
+                            "At " + node + " of the " + side + " the comparison may not call COMMAND INFO ("
+                                    + failure.text() + "): the cut-over fails",
+                            GRANT));
+                }
+                List<CommandWords> always = always(known);
                 ServerFacts.Rights rights = new ServerInspection(probe)
                         .rights(Stream.concat(always.stream(), BY_TYPE.stream()).toList());
                 List<Finding> findings = judge(node + " of the " + side, rights, always);
@@ -58,13 +68,13 @@ final class ComparisonRights {
         return List.of(new Finding(Weight.OK, "The comparison can read the " + side, ""));
     }
 
-    private static List<CommandWords> always(ServerVersion version) {
+    private static List<CommandWords> always(Reply known) {
         List<CommandWords> always = new ArrayList<>(List.of(
                 CommandWords.of("SCAN", "0"),
                 CommandWords.of("TYPE", "k"),
                 CommandWords.of("TIME"),
-                ExpiryTimes.of(version).about(ascii("k"))));
-        if (ExpiryTimes.of(version) != ExpiryTimes.LEFT) { // functions came with PEXPIRETIME
+                CommandWords.of(known.element(0).elements().isEmpty() ? "PTTL" : "PEXPIRETIME", "k")));
+        if (!known.element(1).elements().isEmpty()) {
             always.add(CommandWords.of("FUNCTION", "LIST"));
         }
         return always;
@@ -88,7 +98,7 @@ final class ComparisonRights {
                 fails ? Weight.FAILS : Weight.WARNING,
                 "At " + server + " the comparison may not call " + String.join(", ", refused) + ": the cut-over fails"
                         + (fails ? "" : " if a key needs one of them"),
-                "Grant what the user reader has in docs/permissions.md",
+                GRANT,
                 !fails));
     }
 }

@@ -26,6 +26,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.LongSummaryStatistics;
+import java.util.Set;
 import java.util.function.LongSupplier;
 
 /** Makes the checks of a start, and those that take too long for one. It changes nothing. Confined to one thread. */
@@ -85,7 +86,8 @@ public final class DryRun {
         CopyWay way = start.way(offer, storedRecord);
         List<ServerFacts> sources = source.askEach(
                 primaries,
-                server -> new ServerInspection(server).facts(neededAtSource(way, server), wallClock, SOURCE_SETTINGS));
+                server -> new ServerInspection(server)
+                        .facts(neededAtSource(way, offer, server), wallClock, SOURCE_SETTINGS));
         List<ServerFacts> targets = new ArrayList<>();
         DeploymentFacts.StoredCopy storedCopy = DeploymentFacts.StoredCopy.NOTHING;
         String owner = null;
@@ -159,14 +161,17 @@ public final class DryRun {
         return findings;
     }
 
-    private List<CommandWords> neededAtSource(CopyWay way, ServerConnection probe)
+    private List<CommandWords> neededAtSource(CopyWay way, PsyncOffer offer, ServerConnection probe)
             throws RetryLaterException, InterruptedException {
         if (way.isKeywise()) {
             return KeywiseChecks.needed(ExpiryTimes.of(probe.facts().version()), source.isSharded());
         }
-        // PsyncOffer has tried a renamed PSYNC already, and no finding may show its name.
+        // The offer has tried these, which a server before 7.0 cannot be asked about. A renamed PSYNC has other rights.
+        Set<String> tried = offer.verdict() == PsyncOffer.Verdict.OFFERED
+                ? Set.of("REPLCONF", "PSYNC")
+                : options.psync.isRenamed() ? Set.of("PSYNC") : Set.of();
         return NeededRights.ofSource().stream()
-                .filter(command -> !(options.psync.isRenamed() && command.name().equals("PSYNC")))
+                .filter(command -> !tried.contains(command.name()))
                 .toList();
     }
 
