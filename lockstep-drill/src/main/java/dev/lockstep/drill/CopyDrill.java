@@ -4,7 +4,8 @@ import dev.lockstep.drill.internal.copy.CopyExecution;
 
 /**
  * A drill of {@code sync}. A writer keeps writing to a source, while a copier in its own process is killed repeatedly and both sides
- * suffer faults. At the end, independent judges compare source and target.
+ * suffer faults. The seed decides how far each side is from the copier. At the end the drill orders a cut-over, and independent judges
+ * compare source and target.
  *
  * <pre>{@code
  * CopyResult result = new CopyDrill(CopyDrillSettings.random(7)).run();

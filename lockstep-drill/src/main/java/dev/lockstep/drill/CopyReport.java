@@ -15,14 +15,14 @@ import java.util.stream.Collectors;
 public final class CopyReport {
 
     private static final String MEANING =
-            "VALID: in the end every judge found the target equal to the source. INVALID: one did not, or "
-                    + "the copy gave up, or did not come into step; evidence below. UNKNOWN: a fault could not be "
+            "VALID: the copy became live, the cut-over succeeded, and every judge then found the target equal to the "
+                    + "source. INVALID: one of these failed, or the copy gave up; evidence below. UNKNOWN: a fault could not be "
                     + "done, or a judge could not judge. The judges know nothing of each other: lockstep verify; a "
                     + "comparison of its own, type by type; and the writer, who knows what was acknowledged, where "
                     + "the source itself cannot have lost any of it.";
 
     private static final String REPEAT =
-            "The seed decides the schedule of faults and every write. Servers and processes keep their "
+            "The seed decides the distances, the schedule of faults and every write. Servers and processes keep their "
                     + "own time, so two runs differ.";
 
     private CopyReport() {}
@@ -56,7 +56,8 @@ public final class CopyReport {
                 + result.settings().seed() + " · " + Words.seconds(result.lengthNanos()) + " of writes, up to "
                 + Words.number(result.settings().rate()) + " per second · "
                 + Words.number(result.settings().keys())
-                + " keys at the beginning · the copier is a process of its own";
+                + " keys at the beginning · the copier is a process of its own, "
+                + CopyResult.inWords(result.distances());
     }
 
     private static void addTiles(ReportPage page, CopyResult result) {
@@ -66,10 +67,14 @@ public final class CopyReport {
         tile(page, "Writes", "acknowledged", figures.writes(), "nobody knows", figures.unknown());
         tile(page, "Copiers killed", "in all", result.kills().size(), "in the full copy", result.killsInFullCopy());
         String caughtUp = figures.caughtUpMillis() < 0 ? "never" : figures.caughtUpMillis() + " ms";
+        CopyResult.CutOver cutOver = result.cutOver();
+        String down = cutOver == null || !cutOver.done()
+                ? "not done"
+                : Words.millis(cutOver.down().toNanos());
         page.tile(
-                "After the last write",
-                List.of("in step", "full copies"),
-                List.of(caughtUp, Words.number(figures.fullCopies())));
+                "After the faults",
+                List.of("in step", "full copies", "down for the cut-over"),
+                List.of(caughtUp, Words.number(figures.fullCopies()), down));
     }
 
     private static void tile(ReportPage page, String title, String first, long one, String second, long other) {
@@ -109,6 +114,10 @@ public final class CopyReport {
         }
         if (result.verdict().kind() == Verdict.Kind.UNKNOWN) {
             page.evidence("Not known", "", result.verdict().reasons());
+        }
+        CopyResult.CutOver cutOver = result.cutOver();
+        if (cutOver != null) {
+            page.foldedEvidence("Steps of the cut-over", CopyResult.inWords(cutOver), cutOver.steps());
         }
         if (!result.restarts().isEmpty()) {
             page.evidence(

@@ -8,19 +8,21 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What happened in one drill of copies, as data. {@link CopyReport} shows it.
  *
  * @param source what was copied from
  * @param target what was copied to
- * @param lengthNanos from the first copier's start until the last write
+ * @param lengthNanos from the first copier's start until the writer pauses, after the last fault
  * @param servers the servers and their settings that are not defaults, one line each
  * @param struck the injected faults, in their order
  * @param kills every copier that was killed, in their order
  * @param restarts the last output of each copier that ended before it began to copy, for example during a failover
  * @param samples the progress of the copy over time
  * @param findings of each judge
+ * @param cutOver with which the drill ended; null if none was ordered
  */
 public record CopyResult(
         CopyDrillSettings settings,
@@ -34,7 +36,27 @@ public record CopyResult(
         List<Sample> samples,
         Figures figures,
         List<Judged> findings,
-        Verdict verdict) {
+        Verdict verdict,
+        Distances distances,
+        @Nullable CutOver cutOver) {
+
+    /** The round trips between the copier and the servers of each side. */
+    public record Distances(Duration source, Duration target) {}
+
+    /**
+     * The cut-over by order, while the application went on writing.
+     *
+     * @param done whether the order reported success
+     * @param sourcePauses whether the source allowed CLIENT PAUSE; if not, the drill stopped its writer when it was told to
+     * @param took from the order until its result
+     * @param down for how much of that time the application could not write; zero if the cut-over is not done
+     * @param steps the progress that the order showed
+     */
+    public record CutOver(boolean done, boolean sourcePauses, Duration took, Duration down, List<String> steps) {
+        public CutOver {
+            steps = List.copyOf(steps);
+        }
+    }
 
     /**
      * One fault as it happened. Times are nanoseconds since the first copier was started.
@@ -69,7 +91,7 @@ public record CopyResult(
      * @param unknown how many writes have an unknown outcome
      * @param refused how many the source refused, such as a RENAME of what is not there
      * @param keys how many the source held at the end
-     * @param caughtUpMillis how long it took after the last write until the copy was in sync; -1 if it never was
+     * @param caughtUpMillis how long it took after the writer had paused until the copy was in sync; -1 if it never was
      * @param fullCopies how many full copies were begun or resumed
      */
     public record Figures(long writes, long unknown, long refused, long keys, long caughtUpMillis, long fullCopies) {}
@@ -94,6 +116,37 @@ public record CopyResult(
         restarts = List.copyOf(restarts);
         samples = List.copyOf(samples);
         findings = List.copyOf(findings);
+    }
+
+    /** The result of a drill without distances and without a cut-over. */
+    public CopyResult(
+            CopyDrillSettings settings,
+            CopyDrillSettings.Kind source,
+            CopyDrillSettings.Kind target,
+            long lengthNanos,
+            List<String> servers,
+            List<Struck> struck,
+            List<Kill> kills,
+            List<String> restarts,
+            List<Sample> samples,
+            Figures figures,
+            List<Judged> findings,
+            Verdict verdict) {
+        this(
+                settings,
+                source,
+                target,
+                lengthNanos,
+                servers,
+                struck,
+                kills,
+                restarts,
+                samples,
+                figures,
+                findings,
+                verdict,
+                new Distances(Duration.ZERO, Duration.ZERO),
+                null);
     }
 
     /** How many copiers were killed while a snapshot was being copied. */
@@ -150,6 +203,7 @@ public record CopyResult(
         if (settings.changes() != null && !servers.isEmpty()) {
             text.append("  ").append(servers.get(0)).append('\n');
         }
+        text.append("  the copier was ").append(inWords(distances)).append('\n');
         struck.forEach(one -> text.append(String.format(
                 Locale.ROOT,
                 "  %7.1f s  %s: %s, while %s%n",
@@ -167,8 +221,25 @@ public record CopyResult(
         if (figures.caughtUpMillis() >= 0) {
             text.append("  in step ")
                     .append(Words.duration(Duration.ofMillis(figures.caughtUpMillis())))
-                    .append(" after the last write\n");
+                    .append(" after the writer had paused\n");
+        }
+        if (cutOver != null) {
+            text.append("  ").append(inWords(cutOver)).append('\n');
         }
         return text.toString();
+    }
+
+    static String inWords(Distances distances) {
+        return distances.source().toMillis() + " ms from the source and "
+                + distances.target().toMillis() + " ms from the target";
+    }
+
+    static String inWords(CutOver cutOver) {
+        String took = Words.millis(cutOver.took().toNanos());
+        return "the cut-over by order, " + (cutOver.sourcePauses() ? "with" : "without") + " CLIENT PAUSE, "
+                + (cutOver.done()
+                        ? "took " + took + "; the application could not write for "
+                                + Words.millis(cutOver.down().toNanos())
+                        : "failed after " + took);
     }
 }

@@ -59,10 +59,15 @@ public final class SampleLoad {
 
     /** What to send before all else: these create the sorted set, and the streams with their groups. */
     public static List<Command> first() {
+        return first(MEMBERS);
+    }
+
+    /** As {@link #first()}, for a quick trial: the sorted set begins with only so many members. */
+    public static List<Command> first(int members) {
         List<Command> all = new ArrayList<>();
-        for (int from = 0; from < MEMBERS; from += MEMBERS_AT_ONCE) {
+        for (int from = 0; from < members; from += MEMBERS_AT_ONCE) {
             List<String> words = new ArrayList<>(List.of("ZADD", HOT_KEY));
-            for (int member = from; member < from + MEMBERS_AT_ONCE; member++) {
+            for (int member = from; member < Math.min(members, from + MEMBERS_AT_ONCE); member++) {
                 words.add(String.valueOf(member));
                 words.add("player:" + member);
             }

@@ -3,6 +3,7 @@ package dev.lockstep.cli.drill;
 import dev.lockstep.drill.CopyResult;
 import java.nio.file.Path;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The JSON result of a copy drill. Times count from the start of the first copier.
@@ -11,7 +12,7 @@ import java.util.List;
  * @param reasons why the verdict is not VALID
  * @param command the command line that repeats the drill
  * @param killsInFullCopy how many copiers were killed while a snapshot was being copied
- * @param caughtUpMillis from the last write until the copy was in sync; -1 if it never was
+ * @param caughtUpMillis from the writer's pause after the faults until the copy was in sync; -1 if it never was
  */
 record CopyFacts(
         int schemaVersion,
@@ -29,7 +30,13 @@ record CopyFacts(
         long killsInFullCopy,
         long caughtUpMillis,
         List<FaultFacts> faults,
-        List<CopyResult.Judged> findings) {
+        List<CopyResult.Judged> findings,
+        long sourceDistanceMillis,
+        long targetDistanceMillis,
+        @Nullable CutOverFacts cutOver) {
+
+    /** As {@link CopyResult.CutOver}. */
+    record CutOverFacts(boolean done, boolean sourcePauses, long tookMillis, long downMillis, List<String> steps) {}
 
     /**
      * One fault as it happened.
@@ -56,7 +63,21 @@ record CopyFacts(
                 result.killsInFullCopy(),
                 result.figures().caughtUpMillis(),
                 result.struck().stream().map(CopyFacts::fault).toList(),
-                result.findings());
+                result.findings(),
+                result.distances().source().toMillis(),
+                result.distances().target().toMillis(),
+                cutOver(result.cutOver()));
+    }
+
+    private static @Nullable CutOverFacts cutOver(CopyResult.@Nullable CutOver one) {
+        return one == null
+                ? null
+                : new CutOverFacts(
+                        one.done(),
+                        one.sourcePauses(),
+                        one.took().toMillis(),
+                        one.done() ? one.down().toMillis() : -1,
+                        one.steps());
     }
 
     private static FaultFacts fault(CopyResult.Struck one) {

@@ -41,7 +41,7 @@ import picocli.CommandLine.Option;
                     + " does. The drill judges the promises that Lockstep makes there, and names the others.",
             "",
             "With --workload sync it copies one deployment to another while the source is written to. It kills the copying"
-                    + " process again and again, and checks that both are equal at the end.",
+                    + " process again and again. At the end it orders a cut-over, and checks that both are equal.",
             "",
             "With --workload database it starts a database, too, with caches in front of it. It checks whether a read ever gets"
                     + " an older value than the database had, and shows what the usual ways to evict do meanwhile. The database and the"

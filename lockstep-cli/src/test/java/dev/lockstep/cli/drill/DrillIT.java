@@ -78,7 +78,11 @@ class DrillIT {
         Released.holds("drill-copy", run, "phase");
         assertThat(facts.get("faults")).hasSize(1);
         assertThat(facts.get("keys").asLong()).isGreaterThan(2_000);
-        assertThat(report).content().contains("VALID", "lockstep drill --workload sync");
+        assertThat(facts.get("targetDistanceMillis").asLong()).isEqualTo(30);
+        assertThat(facts.get("cutOver").get("done").asBoolean()).isTrue();
+        assertThat(report)
+                .content()
+                .contains("VALID", "lockstep drill --workload sync", "30 ms from the source", "with CLIENT PAUSE");
         assertThat(run.err()).contains("Copying ...", "Verifying ...");
     }
 

@@ -10,6 +10,7 @@ import java.io.Writer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -27,10 +28,16 @@ final class Copier implements AutoCloseable {
     /**
      * A copier that ended without being killed.
      *
-     * @param begun whether it had begun to copy
+     * @param code its exit code, as {@link CopierMain} names them
      * @param why its last line of output
      */
-    record Ending(boolean begun, String why) {}
+    record Ending(int code, String why) {
+
+        /** Whether it had begun to copy. */
+        boolean begun() {
+            return code != CopierMain.CANNOT_BEGIN;
+        }
+    }
 
     /** What the supervisor does when a copier ends because its source has lost its data. */
     enum Loss {
@@ -48,6 +55,7 @@ final class Copier implements AutoCloseable {
     private final Consumer<Ending> endings;
     private final List<String> keyByKeyReports = new CopyOnWriteArrayList<>();
     private @Nullable Process process;
+    private @Nullable CompletableFuture<Ending> lastEnding;
     private boolean wanted;
     private int ended;
     private Loss loss = Loss.UNEXPECTED;
@@ -106,6 +114,14 @@ final class Copier implements AutoCloseable {
         }
     }
 
+    /** Starts a copier unless one is running, and no other after it. Only the result learns how it ends. */
+    synchronized CompletableFuture<Ending> last() {
+        start();
+        wanted = false;
+        lastEnding = new CompletableFuture<>();
+        return lastEnding;
+    }
+
     private void read(Process one) {
         String last = "it said nothing";
         try (BufferedReader lines =
@@ -138,11 +154,13 @@ final class Copier implements AutoCloseable {
         process = null;
         state = CopierState.NONE;
         int code = one.onExit().join().exitValue();
-
-        if (loss != Loss.UNEXPECTED && code == CopierMain.REFUSES_LOSS) {
+        Ending ending = new Ending(code, last + " (exit code " + code + ")");
+        if (lastEnding != null) {
+            lastEnding.complete(ending);
+        } else if (loss != Loss.UNEXPECTED && code == CopierMain.REFUSES_LOSS) {
             refusals++;
         } else {
-            endings.accept(new Ending(code != CopierMain.CANNOT_BEGIN, last + " (exit code " + code + ")"));
+            endings.accept(ending);
         }
         if (wanted && ++ended < MOST_ENDINGS) {
             Daemons.start("drill-copier", this::startAgain);

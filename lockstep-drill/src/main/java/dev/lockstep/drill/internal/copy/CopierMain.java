@@ -1,10 +1,12 @@
 package dev.lockstep.drill.internal.copy;
 
 import dev.lockstep.drill.internal.faults.Daemons;
+import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncListener;
 import dev.lockstep.sync.SyncSettings;
+import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.TopologyException;
 import java.io.BufferedReader;
@@ -17,14 +19,16 @@ import java.util.Objects;
 import java.util.function.UnaryOperator;
 
 /**
- * A program that copies until it is killed. Its input has a line each for the source, the target, the spool's folder, and whether
- * it accepts a loss. It prints its progress, and ends when its input does.
+ * A program that copies until it is killed, or until an order cuts over. Its input has a line each for the source, the target, the
+ * spool's folder, and whether it accepts a loss. It prints its progress, and ends when its input does.
  */
 final class CopierMain {
 
     static final int ENDED = 1;
     static final int CANNOT_BEGIN = 4;
     static final int REFUSES_LOSS = 5;
+    static final int CUT_OVER = 6;
+    static final int REFUSES_MARK = 7;
 
     /** Begins a line that says why and how the copier copies key by key. */
     static final String KEY_BY_KEY = "key by key\t";
@@ -60,17 +64,22 @@ final class CopierMain {
                         .listener(listener))
                 .start()) {
             begun = true;
-            sync.await(
-                    REPORTS_EVERY,
-                    progress -> System.out.println(CopierState.of(progress).line()));
+            sync.acceptOrders(Verify.between(source, target), CutOverListener.NONE);
+            do {
+                System.out.println(CopierState.of(sync.progress()).line());
+            } while (sync.awaitOrderedCutOver(REPORTS_EVERY).isEmpty());
         } catch (TopologyException | SyncException e) {
             System.out.println(String.valueOf(e.getMessage()).replaceAll("\\s+", " "));
             System.out.flush();
             if (e instanceof SyncException refusal && refusal.sourceLostData()) {
                 Runtime.getRuntime().halt(REFUSES_LOSS);
             }
+            if (String.valueOf(e.getMessage()).contains("--overwrite-cut-over")) {
+                Runtime.getRuntime().halt(REFUSES_MARK);
+            }
             Runtime.getRuntime().halt(begun ? ENDED : CANNOT_BEGIN);
         }
+        Runtime.getRuntime().halt(CUT_OVER);
     }
 
     /** The input ends when the parent process does. */

@@ -112,7 +112,7 @@ final class CopyContents {
                     .forEach(primary -> databases(primary).forEach(database -> {
                         RedisURI uri = RedisURI.builder()
                                 .withHost(primary.host())
-                                .withPort(primary.port())
+                                .withPort(primary.directPort())
                                 .withPassword(CopySide.PASSWORD.toCharArray())
                                 .withDatabase(database)
                                 .withTimeout(TIMEOUT)

@@ -26,10 +26,10 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** One run of a copy drill: its servers, its writer, its copier and its faults. */
+/** One run of a copy drill: its servers, its writer, its copier, its faults and its cut-over. */
 public final class CopyExecution implements AutoCloseable {
-    /* MIGRATE shifts a time of expiry by its own duration. So if slots have moved, the writer rewrites the expiring keys at the end.
-     * The times of expiry must then be equal too. A copy key by key needs no such help: it reads each moved key again. */
+    /* MIGRATE shifts a time of expiry by its own duration. So if slots have moved, the writer rewrites the expiring keys before the
+     * cut-over. The times of expiry must then be equal too. A copy key by key needs no such help: it reads each moved key again. */
 
     private static final Duration LIVE_BOUND = Duration.ofMinutes(2);
     private static final Duration MAKES_UP_WITHIN = Duration.ofSeconds(10);
@@ -51,6 +51,7 @@ public final class CopyExecution implements AutoCloseable {
     private final List<CopyResult.Sample> samples = new ArrayList<>();
     private final List<String> restarts = new ArrayList<>();
     private final List<String> endings = new ArrayList<>();
+    private final List<String> notLive = new ArrayList<>();
     private volatile long origin = System.nanoTime();
     private long shownAt;
     private long shownWrites;
@@ -83,7 +84,7 @@ public final class CopyExecution implements AutoCloseable {
 
     /**
      * @param copierMain the program that copies
-     * @param beforeJudging changes the target once the copy is in sync, before the judges run
+     * @param beforeJudging changes the target after the cut-over, before the judges run
      */
     static CopyResult run(
             CopyDrillSettings settings, DrillListener listener, Class<?> copierMain, Consumer<CopySide> beforeJudging)
@@ -91,8 +92,8 @@ public final class CopyExecution implements AutoCloseable {
         CopyPlan plan = CopyPlan.of(settings);
         listener.onPhase("starting servers: " + plan.source().id() + " and "
                 + plan.target().id());
-        CompletableFuture<CopySide> starting = CompletableFuture.supplyAsync(
-                () -> CopySide.start("target", plan.target(), false, settings.serverBin(), null));
+        CompletableFuture<CopySide> starting = CompletableFuture.supplyAsync(() ->
+                CopySide.start("target", plan.target(), false, plan.distances().target(), settings.serverBin(), null));
         try (CopySource source = new CopySource(plan, settings, new Waiter(System::nanoTime));
                 CopySide target = Waiter.join(starting)) {
             Path folder = Files.createTempDirectory("lockstep-drill-");
@@ -162,7 +163,7 @@ public final class CopyExecution implements AutoCloseable {
         }
     }
 
-    /** Writes and strikes until the plan is done. Returns why some faults could not be injected. */
+    /** Writes and strikes until the plan is done, and then pauses the writer. Returns why some faults could not be injected. */
     private List<String> play() throws InterruptedException {
         listener.onPhase("writing " + settings.keys() + " keys");
         source.fill();
@@ -191,9 +192,9 @@ public final class CopyExecution implements AutoCloseable {
             problems.add(String.valueOf(e.getMessage()));
         }
         waiter.holdsWithin(() -> !source.writer().isBehind(), MAKES_UP_WITHIN);
-        source.writer().stop();
+        source.writer().pause();
         if (plan.refusal() == null && plan.has(Trait.MOVES_SLOTS)) {
-            source.writer().renew(settings.keys());
+            source.writer().renew();
         }
         return problems;
     }
@@ -211,10 +212,11 @@ public final class CopyExecution implements AutoCloseable {
     }
 
     private void awaitLive() throws InterruptedException {
-        waiter.await(
-                () -> copier.state().phase() == SyncProgress.Phase.LIVE,
-                LIVE_BOUND,
-                "the copy is live; it is " + copier.state());
+        if (!waiter.holdsWithin(() -> copier.state().phase() == SyncProgress.Phase.LIVE, LIVE_BOUND)) {
+            String why = "the copy is not live after " + Words.duration(LIVE_BOUND) + ": " + copier.state();
+            notLive.add(why);
+            throw new IllegalStateException(why);
+        }
     }
 
     private void judgeKeywise(CopyJudgement judgement, long length) {
@@ -242,19 +244,24 @@ public final class CopyExecution implements AutoCloseable {
         boolean inStep = waiter.holdsWithin(() -> copier.state().inStep(), LIVE_BOUND);
         long caughtUp = inStep ? (now() - length) / 1_000_000 : -1;
         CopierState state = copier.state();
-        beforeJudging.accept(target);
         CopyJudgement judgement = new CopyJudgement(source, target, waiter);
         problems.forEach(judgement::doubt);
         judgement.add(CopyJudge.finding("copiers that gave up", 1L + struck.size(), endings));
+        judgement.add(CopyJudge.finding("copies that did not become live under load", 1, notLive));
         List<String> behind = inStep ? List.of() : List.of("after " + Words.duration(LIVE_BOUND) + ": " + state);
         judgement.add(CopyJudge.finding("in step at the end", 1, behind));
         emptySource.findings().forEach(judgement::add);
+        listener.onPhase("cutting over");
+        CopyCutOver cutOver = new CopyCutOver(source, target, copier, waiter, judgement);
+        CopyResult.CutOver ordered = cutOver.run(plan.sourcePauses(), listener);
+        beforeJudging.accept(target);
         listener.onPhase("comparing type by type");
         Map<String, Held> inTarget = judgement.compare();
         judgement.checkLedger(inTarget);
         listener.onPhase("verifying");
         judgement.verify();
         judgeKeywise(judgement, length);
+        cutOver.judgeRestart();
         List<String> servers = new ArrayList<>();
         source.side().description().forEach(line -> servers.add("source: " + line));
         target.description().forEach(line -> servers.add("target: " + line));
@@ -277,7 +284,9 @@ public final class CopyExecution implements AutoCloseable {
                             caughtUp,
                             fullCopies),
                     judgement.findings(),
-                    judgement.verdict());
+                    judgement.verdict(),
+                    plan.distances(),
+                    ordered);
         }
     }
 

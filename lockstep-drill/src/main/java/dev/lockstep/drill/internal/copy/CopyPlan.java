@@ -3,6 +3,7 @@ package dev.lockstep.drill.internal.copy;
 import dev.lockstep.drill.CopyDrillSettings;
 import dev.lockstep.drill.CopyDrillSettings.Kind;
 import dev.lockstep.drill.CopyFault;
+import dev.lockstep.drill.CopyResult.Distances;
 import dev.lockstep.drill.internal.copy.CopyFaultTable.Trait;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -13,14 +14,15 @@ import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The plan of a copy drill: the kinds of deployments, and which fault strikes when. It depends only on the settings. Each fault waits
- * until the deployments have recovered from the one before.
+ * The plan of a copy drill: the kinds of deployments, their distances, and which fault strikes when. It depends only on the settings.
+ * Each fault waits until the deployments have recovered from the one before.
  *
  * @param refusal null if the source allows PSYNC
  */
 record CopyPlan(
         Kind source,
         Kind target,
+        Distances distances,
         List<Strike> strikes,
         @Nullable SourceWithoutPsync refusal) {
 
@@ -52,6 +54,10 @@ record CopyPlan(
     private static final int MILLIS_PER_STRIKE = 10_000;
     private static final int BROKEN_FEEDS = 10;
     private static final List<Kind> KINDS = List.of(Kind.STANDALONE, Kind.SENTINEL, Kind.CLUSTER);
+    private static final int[] DISTANCE_MILLIS = {0, 30, 150};
+
+    /** With this number, the seeds 1 to 20 have each pair of distances at least twice. */
+    private static final long SETTING_SALT = 0x507327a0000L;
 
     CopyPlan {
         strikes = List.copyOf(strikes);
@@ -59,8 +65,13 @@ record CopyPlan(
 
     static CopyPlan of(CopyDrillSettings settings) {
         SplittableRandom random = new SplittableRandom(settings.seed());
+        // A generator of its own, because a further draw from the other would change the faults of every seed.
+        SplittableRandom setting = new SplittableRandom(settings.seed() ^ SETTING_SALT);
+        Distances distances = new Distances(distance(setting), distance(setting));
         if (settings.changes() != null) {
-            return withoutPsync(settings, settings.changes(), random);
+            boolean renamed = settings.seed() % 2 == 0;
+            SourceWithoutPsync refusal = new SourceWithoutPsync(settings.changes(), renamed, setting.nextBoolean());
+            return withoutPsync(settings, distances, refusal, random);
         }
         Kind source;
         Kind target;
@@ -88,7 +99,11 @@ record CopyPlan(
                     random));
         }
         strikes.sort(Comparator.comparing(Strike::moment).thenComparing(Strike::part));
-        return new CopyPlan(source, target, strikes, null);
+        return new CopyPlan(source, target, distances, strikes, null);
+    }
+
+    private static Duration distance(SplittableRandom random) {
+        return Duration.ofMillis(DISTANCE_MILLIS[random.nextInt(DISTANCE_MILLIS.length)]);
     }
 
     /**
@@ -96,8 +111,8 @@ record CopyPlan(
      * ACL and have a failover, and every third pair of seeds has a cluster.
      */
     private static CopyPlan withoutPsync(
-            CopyDrillSettings settings, CopyDrillSettings.Changes changes, SplittableRandom random) {
-        boolean renamed = settings.seed() % 2 == 0;
+            CopyDrillSettings settings, Distances distances, SourceWithoutPsync refusal, SplittableRandom random) {
+        boolean renamed = refusal.renamed();
         boolean sharded = Math.floorDiv(settings.seed() - 1, 2) % 3 == 0;
         List<CopyFault> deck = new ArrayList<>(Collections.nCopies(BROKEN_FEEDS, CopyFault.BREAK_FEED));
         deck.addAll(List.of(CopyFault.FLUSH_SOURCE, CopyFault.KILL_COPIER));
@@ -122,8 +137,7 @@ record CopyPlan(
                     false));
         }
         Kind single = renamed ? Kind.STANDALONE : Kind.SENTINEL;
-        return new CopyPlan(
-                sharded ? Kind.CLUSTER : single, Kind.STANDALONE, strikes, new SourceWithoutPsync(changes, renamed));
+        return new CopyPlan(sharded ? Kind.CLUSTER : single, Kind.STANDALONE, distances, strikes, refusal);
     }
 
     private static Kind any(SplittableRandom random) {
@@ -169,6 +183,21 @@ record CopyPlan(
                 .filter(kind -> later.stream().allMatch(strike -> CopyFaultFit.fits(strike.fault(), kind, target)))
                 .toList();
         return possible.get(exchange.pick() % possible.size());
+    }
+
+    /** A cluster refuses commands across slots. A far cluster as the target can take only a few of them per second. */
+    CopyWorkload.Slots slots(Kind ofSource) {
+        if (ofSource == Kind.CLUSTER) {
+            return CopyWorkload.Slots.SHARED;
+        }
+        return target == Kind.CLUSTER && !distances.target().isZero()
+                ? CopyWorkload.Slots.MOSTLY_SHARED
+                : CopyWorkload.Slots.ANY;
+    }
+
+    /** Whether the source lets the copier pause its writes. */
+    boolean sourcePauses() {
+        return refusal == null || refusal.pauses();
     }
 
     /** Whether any of the faults has this trait. */

@@ -6,6 +6,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.internal.InfoText;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -21,9 +22,16 @@ final class CopySide implements AutoCloseable {
     private final String name;
     private final Kind kind;
     private final LocalDeployment deployment;
+    private final Duration distance;
     private final @Nullable SourceWithoutPsync refusal;
 
-    private CopySide(String name, Kind kind, LocalDeployment deployment, @Nullable SourceWithoutPsync refusal) {
+    private CopySide(
+            String name,
+            Kind kind,
+            LocalDeployment deployment,
+            Duration distance,
+            @Nullable SourceWithoutPsync refusal) {
+        this.distance = distance;
         this.refusal = refusal;
         this.name = name;
         this.kind = kind;
@@ -32,23 +40,40 @@ final class CopySide implements AutoCloseable {
 
     /**
      * @param links whether the links between its servers can be cut
+     * @param distance the round trip to each of its servers, for a client that does not bypass it
      * @param refusal null if the servers allow PSYNC
      */
     static CopySide start(
-            String name, Kind kind, boolean links, @Nullable Path serverBin, @Nullable SourceWithoutPsync refusal) {
+            String name,
+            Kind kind,
+            boolean links,
+            Duration distance,
+            @Nullable Path serverBin,
+            @Nullable SourceWithoutPsync refusal) {
         LocalRedis plan = switch (kind) {
             case STANDALONE -> LocalRedis.standalone();
             case SENTINEL -> LocalRedis.sentinel().quickDemotion(true);
             case CLUSTER -> LocalRedis.cluster().shards(SHARDS).replicas(1);
         };
-        plan.password(PASSWORD).links(links);
+        plan.password(PASSWORD).links(links || !distance.isZero());
         if (serverBin != null) {
             plan.serverBin(serverBin);
         }
         if (refusal != null) {
             refusal.configure(plan, PASSWORD);
         }
-        return new CopySide(name, kind, plan.start(), refusal);
+        LocalDeployment deployment = plan.start();
+        if (!distance.isZero()) {
+            deployment.distance(distance);
+        }
+        return new CopySide(name, kind, deployment, distance, refusal);
+    }
+
+    /** Ends the distance, which would only delay the judges. */
+    void comeNear() {
+        if (!distance.isZero()) {
+            deployment.distance(Duration.ZERO);
+        }
     }
 
     LocalDeployment deployment() {

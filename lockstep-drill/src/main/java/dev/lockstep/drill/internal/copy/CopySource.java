@@ -39,10 +39,16 @@ final class CopySource implements AutoCloseable {
     }
 
     private SideAndWriter begin(Kind kind) {
-        CopySide side =
-                CopySide.start("source", kind, plan.has(Trait.CUTS_LINKS), settings.serverBin(), plan.refusal());
+        CopySide side = CopySide.start(
+                "source",
+                kind,
+                plan.has(Trait.CUTS_LINKS),
+                plan.distances().source(),
+                settings.serverBin(),
+                plan.refusal());
         try {
-            CopyWorkload workload = new CopyWorkload(side.shards() > 1, settings.seed(), ledgers.size(), knownValues);
+            CopyWorkload workload =
+                    new CopyWorkload(plan.slots(kind), settings.keys(), settings.seed(), ledgers.size(), knownValues);
             CopyWriter writer = new CopyWriter(side.uri(), workload, settings.rate(), waiter);
             ledgers.add(writer.ledger());
             return new SideAndWriter(side, writer);

@@ -1,5 +1,6 @@
 package dev.lockstep.drill.internal.copy;
 
+import dev.lockstep.local.SampleLoad;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -7,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Chooses each write to the source of a copy, from a seed alone. The writes are ones that must be neither repeated nor skipped, and
- * ones that span several keys. Not thread-safe.
+ * ones that span several keys. Every third write is one of the {@link SampleLoad}. Not thread-safe.
  *
  * <p>A command combines keys of one group. With hash tags they share a slot, as a cluster source requires. Without tags, a cluster
  * target has them in different slots.
@@ -31,27 +32,45 @@ final class CopyWorkload {
     /** How many of the initial keys differ from one source to the next. */
     private static final int OTHER_KEYS = 5_000;
 
-    private final boolean tagged;
+    /** A drill with fewer initial keys is a quick trial, and its hot key is small. */
+    private static final int KEYS_FOR_LARGE_HOT_KEY = 3_000;
+
+    private static final int CROSSING_EVERY = 2_000;
+
+    /** How the keys of one command lie in a cluster. */
+    enum Slots {
+        SHARED,
+        /** Shared, except in one write of 2,000. Each such write holds a copy up for several round trips to the target. */
+        MOSTLY_SHARED,
+        ANY
+    }
+
+    private final Slots slots;
+    private final int keys;
     private final int source;
     private final SplittableRandom random;
+    private final SampleLoad sample;
     private final @Nullable KnownValues knownValues;
     private long serial;
+    private long writes;
 
     /**
-     * @param tagged whether keys of one group are to share a slot
+     * @param keys how many the source holds at first
      * @param source the number of the source within the drill, from 0; sources share some keys, but with different values
      * @param knownValues null unless the source is copied key by key
      */
-    CopyWorkload(boolean tagged, long seed, int source, @Nullable KnownValues knownValues) {
+    CopyWorkload(Slots slots, int keys, long seed, int source, @Nullable KnownValues knownValues) {
         this.knownValues = knownValues;
-        this.tagged = tagged;
+        this.slots = slots;
+        this.keys = keys;
         this.source = source;
         this.random = new SplittableRandom(seed ^ 0x5ca1ab1e ^ ((long) source << 32));
+        this.sample = new SampleLoad(random.split());
         this.serial = source * 1_000_000_000L;
     }
 
     private String key(String type, int group, int which) {
-        return tagged ? type + ":{" + group + "}:" + which : type + ":" + group + ":" + which;
+        return slots == Slots.ANY ? type + ":" + group + ":" + which : type + ":{" + group + "}:" + which;
     }
 
     private String any(String type, int group) {
@@ -72,9 +91,18 @@ final class CopyWorkload {
         return CopyWrite.of("RPUSH").key(key).words(element).pushes(element);
     }
 
-    /** The writes that create one initial key. The keys cover all types, and one in fifty expires. */
+    /**
+     * The writes that create one initial key. The keys cover all types, and one in fifty expires. Those of the sample load come with the
+     * first.
+     */
     List<CopyWrite> first(int index) {
-        return index < GROUPS ? group(key("stream", index, 0)) : List.of(filler(index));
+        List<CopyWrite> all = new ArrayList<>();
+        if (index == 0) {
+            (keys < KEYS_FOR_LARGE_HOT_KEY ? SampleLoad.first(keys) : SampleLoad.first())
+                    .forEach(command -> all.add(CopyWrite.of(command)));
+        }
+        all.addAll(index < GROUPS ? group(key("stream", index, 0)) : List.of(filler(index)));
+        return all;
     }
 
     /**
@@ -118,7 +146,13 @@ final class CopyWorkload {
     }
 
     CopyWrite next() {
+        writes++;
         int group = random.nextInt(GROUPS);
+        if (slots == Slots.MOSTLY_SHARED && writes % CROSSING_EVERY == 0) {
+            return move(group, (group + 1) % GROUPS);
+        } else if (writes % 3 == 0) {
+            return CopyWrite.of(sample.nextWrite());
+        }
         return knownValues == null ? usual(group) : keywise(group, knownValues);
     }
 
@@ -131,7 +165,7 @@ final class CopyWorkload {
             return CopyWrite.of("PFADD").key(key("distinct", group, 0)).words(serial++);
         } else if (dice < 18) {
             return CopyWrite.of("PFCOUNT").key(key("distinct", group, 0));
-        } else if (dice < 28 && !tagged) {
+        } else if (dice < 28 && slots == Slots.ANY) {
             return (random.nextBoolean() ? ofHashesAndSortedSets(group) : ofExpiries(group))
                     .inDatabase(1 + random.nextInt(2));
         }
@@ -145,10 +179,7 @@ final class CopyWorkload {
         } else if (dice < 28) {
             return push(any(LIST, group));
         } else if (dice < 40) {
-            return CopyWrite.of("LMOVE")
-                    .key(any(LIST, group))
-                    .key(any(LIST, group))
-                    .words(side(), side());
+            return move(group, group);
         } else if (dice < 46) {
             return CopyWrite.together(
                     List.of(count(any(COUNTER, group)), push(any(LIST, group)), count(any(COUNTER, group))));
@@ -164,6 +195,13 @@ final class CopyWorkload {
             return ofExpiries(group);
         }
         return ofStrings(group);
+    }
+
+    private CopyWrite move(int fromGroup, int toGroup) {
+        return CopyWrite.of("LMOVE")
+                .key(any(LIST, fromGroup))
+                .key(any(LIST, toGroup))
+                .words(side(), side());
     }
 
     private String side() {
@@ -275,7 +313,7 @@ final class CopyWorkload {
     }
 
     /** Writes that reset every key that may expire. */
-    List<CopyWrite> renewedExpiries(int keys) {
+    List<CopyWrite> renewedExpiries() {
         List<CopyWrite> all = new ArrayList<>();
         for (int i = GROUPS + source * OTHER_KEYS; i < keys + source * OTHER_KEYS; i++) {
             if (i % 50 == 0) {
@@ -289,6 +327,7 @@ final class CopyWorkload {
                 all.add(CopyWrite.of("PERSIST").key(key("sums", group, which)));
             }
         }
+        SampleLoad.expiringKeys().forEach(key -> all.add(CopyWrite.of("DEL").key(key)));
         return all;
     }
 }

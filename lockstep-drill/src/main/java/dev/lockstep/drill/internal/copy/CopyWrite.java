@@ -1,5 +1,6 @@
 package dev.lockstep.drill.internal.copy;
 
+import dev.lockstep.local.SampleLoad;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -24,6 +25,12 @@ final class CopyWrite {
 
     static CopyWrite of(String command) {
         return new CopyWrite(command);
+    }
+
+    static CopyWrite of(SampleLoad.Command command) {
+        CopyWrite write = of(command.words().get(0));
+        command.words().stream().skip(1).forEach(word -> write.words.add(new Word(word, word.equals(command.key()))));
+        return write;
     }
 
     /** A transaction of these. */

@@ -8,6 +8,9 @@ import dev.lockstep.client.LostWrites;
 import dev.lockstep.client.NotSentException;
 import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.drill.internal.faults.Waiter;
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.SampleLoad;
+import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.TopologyException;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.TransactionResult;
@@ -16,6 +19,8 @@ import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.ArrayOutput;
 import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.CommandType;
+import io.lettuce.core.resource.NettyCustomizer;
+import io.netty.bootstrap.Bootstrap;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -31,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps writing to the source of a copy on its own thread, and records what was acknowledged. It sends the writes to one key in order,
- * and learns the outcome of each write before its batch ends.
+ * and learns the outcome of each write before its batch ends. It is near the source, however far away the copier is.
  */
 final class CopyWriter implements AutoCloseable {
 
@@ -43,6 +48,12 @@ final class CopyWriter implements AutoCloseable {
     private static final long WAIT_SECONDS = 20;
     private static final Duration CONNECTS_WITHIN = Duration.ofMinutes(1);
 
+    private final NetworkThreads threads = NetworkThreads.start(2, new NettyCustomizer() {
+        @Override
+        public void afterBootstrapInitialized(Bootstrap bootstrap) {
+            bootstrap.localAddress(LocalDeployment.NEAR_ADDRESS, 0);
+        }
+    });
     private final Lockstep source;
     private final CopyWorkload workload;
     private final CopyLedger ledger = new CopyLedger();
@@ -52,12 +63,21 @@ final class CopyWriter implements AutoCloseable {
     private final Map<String, Exclusive<String, String>> exclusives = new HashMap<>();
     private final Thread thread = Daemons.create("drill-writer", this::write);
     private volatile boolean stopped;
+    private volatile boolean onlyPolls;
+    private volatile boolean polled;
     private volatile boolean behind;
     private volatile boolean mayHaveLost;
     private volatile @Nullable RuntimeException failure;
+    private boolean closed;
 
     CopyWriter(String uri, CopyWorkload workload, int rate, Waiter waiter) {
-        this.source = connected(uri, new LossListener(), waiter);
+        try {
+            this.source = connected(
+                    Lockstep.builder(uri).clientResources(threads.resources()).listener(new LossListener()), waiter);
+        } catch (RuntimeException e) {
+            threads.close();
+            throw e;
+        }
         this.workload = workload;
         this.rate = rate;
         this.waiter = waiter;
@@ -82,11 +102,11 @@ final class CopyWriter implements AutoCloseable {
     }
 
     /** Retries, because servers that have just started on a busy machine may not answer in time. */
-    private static Lockstep connected(String uri, LockstepListener listener, Waiter waiter) {
+    private static Lockstep connected(Lockstep.Builder builder, Waiter waiter) {
         long until = waiter.clock().getAsLong() + CONNECTS_WITHIN.toNanos();
         while (true) {
             try {
-                return Lockstep.builder(uri).listener(listener).connect();
+                return builder.connect();
             } catch (TopologyException e) {
                 if (waiter.clock().getAsLong() > until) {
                     throw e;
@@ -120,7 +140,7 @@ final class CopyWriter implements AutoCloseable {
         long before = ledger.countAcknowledged();
         int size = workload.isKeywise() ? Math.min(KEYWISE_BATCH, rate / 10) : BATCH;
         try {
-            for (long sent = 0; !stopped; sent += size) {
+            for (long sent = 0; !stopped && !onlyPolls; sent += size) {
                 batchPermit.acquire();
                 try {
                     List<CopyWrite> batch = new ArrayList<>();
@@ -144,10 +164,25 @@ final class CopyWriter implements AutoCloseable {
                     begun += now - due; // do not make up for writes missed during an outage
                 }
             }
+            while (!stopped) {
+                poll();
+            }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (RuntimeException e) {
             failure = e;
+        }
+    }
+
+    private void poll() throws InterruptedException {
+        for (SampleLoad.Command poll : SampleLoad.polls()) {
+            try {
+                sent(source.primary().within(TIMEOUT).async(), CopyWrite.of(poll))
+                        .get();
+                polled = true;
+            } catch (ExecutionException e) {
+                TimeUnit.NANOSECONDS.sleep(LEAST_PAUSE_NANOS); // a consumer tries again
+            }
         }
     }
 
@@ -260,7 +295,7 @@ final class CopyWriter implements AutoCloseable {
         return behind;
     }
 
-    /** Creates the consumer groups again, after a flush. */
+    /** Creates the consumer groups and the hot key again, after a flush. */
     void renewGroups() throws InterruptedException {
         pause();
         try {
@@ -280,6 +315,23 @@ final class CopyWriter implements AutoCloseable {
         batchPermit.release();
     }
 
+    /** Stops writing, and goes on as a consumer that finds no work. A batch that has begun is still sent. */
+    void onlyPoll() {
+        onlyPolls = true;
+    }
+
+    /** Whether the source has answered a poll since {@link #onlyPoll}. */
+    boolean hasPolled() {
+        return polled;
+    }
+
+    /** Stops without waiting for replies, which a paused source does not send. Those writes have the outcome "unknown". */
+    void abandon() throws InterruptedException {
+        stopped = true;
+        thread.interrupt();
+        stop();
+    }
+
     /** Stops, and returns when every write has an outcome, even if that is "unknown". */
     void stop() throws InterruptedException {
         stopped = true;
@@ -290,15 +342,19 @@ final class CopyWriter implements AutoCloseable {
         }
     }
 
-    /** Rewrites every key that expires. Call this after {@link #stop}. */
-    void renew(int keys) {
-        sendAll(workload.renewedExpiries(keys));
+    /** Rewrites every key that expires. Call this after {@link #pause}. */
+    void renew() {
+        sendAll(workload.renewedExpiries());
     }
 
     @Override
     public void close() {
         stopped = true;
-        exclusives.values().forEach(Exclusive::close);
-        source.close();
+        if (!closed) {
+            closed = true;
+            exclusives.values().forEach(Exclusive::close);
+            source.close();
+            threads.close();
+        }
     }
 }

@@ -10,8 +10,9 @@ import java.util.List;
  *
  * @param renamed whether the commands are renamed away, so that the source cannot have replicas; if not, an ACL refuses them to the
  *     copier's user
+ * @param pauses whether the copier's user may send CLIENT PAUSE
  */
-record SourceWithoutPsync(Changes changes, boolean renamed) {
+record SourceWithoutPsync(Changes changes, boolean renamed, boolean pauses) {
 
     static final String USER = "copier";
 
@@ -28,8 +29,18 @@ record SourceWithoutPsync(Changes changes, boolean renamed) {
                 "user",
                 USER + " on >" + password + " ~* allchannels +@all"
                         + (renamed ? "" : " -psync -sync -config")
-                        + (changes == Changes.TRACKING ? "" : " -client +client|setname")
+                        + clientRights()
                         + (changes == Changes.NONE ? " -psubscribe" : ""));
+    }
+
+    /** Redis 6.2 cannot refuse one subcommand, so this refuses all, and allows some again. */
+    private String clientRights() {
+        if (changes == Changes.TRACKING && pauses) {
+            return "";
+        }
+        return " -client +client|setname +client|list"
+                + (changes == Changes.TRACKING ? " +client|id +client|tracking" : "")
+                + (pauses ? " +client|pause +client|unpause" : "");
     }
 
     /**

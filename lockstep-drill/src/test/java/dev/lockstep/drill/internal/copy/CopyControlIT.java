@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 class CopyControlIT {
 
     private static CopySide side(String name) {
-        return CopySide.start(name, STANDALONE, false, DrillFixtures.serverBin(), null);
+        return CopySide.start(name, STANDALONE, false, Duration.ZERO, DrillFixtures.serverBin(), null);
     }
 
     private static void write(LocalServer server, String... commands) {

@@ -15,6 +15,7 @@ import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 class CopyPlanTest {
@@ -49,6 +50,19 @@ class CopyPlanTest {
         assertThat(ScheduleText.checksum(seed -> text(CopyPlan.of(CopyDrillSettings.random(seed)))))
                 .as(ScheduleText.WHY_PINNED)
                 .isEqualTo(33422489);
+    }
+
+    @Test
+    void twentySeedsHaveEachPairOfDistances() {
+        assertThat(LongStream.rangeClosed(1, 20)
+                        .mapToObj(seed ->
+                                CopyPlan.of(CopyDrillSettings.random(seed)).distances())
+                        .map(both ->
+                                both.source().toMillis() + "/" + both.target().toMillis()))
+                .as(ScheduleText.WHY_PINNED)
+                .containsExactly(
+                        "30/30", "150/0", "0/150", "0/150", "0/0", "30/150", "0/30", "30/0", "0/0", "30/0", "30/150",
+                        "30/0", "30/30", "150/0", "150/150", "0/150", "150/30", "150/30", "0/30", "150/150");
     }
 
     private static List<String> text(CopyPlan plan) {

@@ -2,6 +2,8 @@ package dev.lockstep.drill.internal.copy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.drill.internal.copy.CopyWorkload.Slots;
+import dev.lockstep.local.SampleLoad;
 import io.lettuce.core.cluster.SlotHash;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -17,8 +19,8 @@ class CopyWorkloadTest {
 
     private static final int ENOUGH = 5_000;
 
-    private static List<CopyWrite> writes(boolean tagged, long seed) {
-        CopyWorkload workload = new CopyWorkload(tagged, seed, 0, null);
+    private static List<CopyWrite> writes(Slots slots, long seed) {
+        CopyWorkload workload = new CopyWorkload(slots, 20_000, seed, 0, null);
         return Stream.generate(workload::next).limit(ENOUGH).toList();
     }
 
@@ -41,20 +43,45 @@ class CopyWorkloadTest {
 
     @Test
     void isTheSameForTheSameSeedOnly() {
-        assertThat(text(writes(true, 7))).isEqualTo(text(writes(true, 7)));
-        assertThat(text(writes(true, 7))).isNotEqualTo(text(writes(true, 8)));
+        assertThat(text(writes(Slots.SHARED, 7))).isEqualTo(text(writes(Slots.SHARED, 7)));
+        assertThat(text(writes(Slots.SHARED, 7))).isNotEqualTo(text(writes(Slots.SHARED, 8)));
     }
 
     @Test
     void staysInOneSlotWhereTheSourceIsAClusterAndElsewhereDoesNot() {
-        assertThat(writes(true, 7)).allMatch(write -> slots(write).size() == 1);
-        assertThat(writes(false, 7).stream().filter(write -> slots(write).size() > 1))
+        assertThat(writes(Slots.SHARED, 7)).allMatch(write -> slots(write).size() == 1);
+        assertThat(writes(Slots.ANY, 7).stream().filter(write -> slots(write).size() > 1))
                 .extracting(CopyWrite::name)
                 .contains("LMOVE", "RENAME", "MULTI", "EVAL", "SUNIONSTORE", "SMOVE", "COPY", "BITOP", "ZRANGESTORE");
     }
 
+    @Test
+    void crossesSlotsRarelyForAFarCluster() {
+        assertThat(writes(Slots.MOSTLY_SHARED, 7).stream()
+                        .filter(write -> slots(write).size() > 1))
+                .extracting(CopyWrite::name)
+                .containsExactly("LMOVE", "LMOVE");
+    }
+
+    private static int hotMembers(int keys) {
+        return new CopyWorkload(Slots.ANY, keys, 7, 0, null)
+                .first(0).stream()
+                        .filter(write -> write.someKey().equals(SampleLoad.HOT_KEY))
+                        .mapToInt(write -> write.words().size() / 2)
+                        .sum();
+    }
+
+    @Test
+    void hasAHotKeyThatIsLargeExceptInAQuickTrial() {
+        assertThat(hotMembers(3_000)).isEqualTo(200_000);
+        assertThat(hotMembers(2_999)).isEqualTo(2_999);
+        assertThat(writes(Slots.ANY, 7))
+                .filteredOn(write -> write.someKey().equals(SampleLoad.HOT_KEY))
+                .hasSizeGreaterThan(50);
+    }
+
     private static Map<String, String> beginning(int source) {
-        CopyWorkload workload = new CopyWorkload(true, 7, source, null);
+        CopyWorkload workload = new CopyWorkload(Slots.SHARED, 20_000, 7, source, null);
         return IntStream.range(0, 10_000)
                 .mapToObj(workload::first)
                 .flatMap(List::stream)
@@ -70,8 +97,8 @@ class CopyWorkloadTest {
         assertThat(first.keySet()).anyMatch(key -> !second.containsKey(key));
         assertThat(second.keySet()).anyMatch(key -> !first.containsKey(key)).anyMatch(first::containsKey);
         assertThat(second).allSatisfy((key, value) -> assertThat(first.get(key)).isNotEqualTo(value));
-        CopyWorkload other = new CopyWorkload(true, 7, 1, null);
-        Set<String> pushed = writes(true, 7).stream()
+        CopyWorkload other = new CopyWorkload(Slots.SHARED, 20_000, 7, 1, null);
+        Set<String> pushed = writes(Slots.SHARED, 7).stream()
                 .flatMap(write -> write.pushed().stream())
                 .collect(Collectors.toSet());
         assertThat(Stream.generate(other::next).limit(ENOUGH))
@@ -80,7 +107,7 @@ class CopyWorkloadTest {
 
     @Test
     void makesEveryConsumerBeforeItReads() {
-        CopyWorkload workload = new CopyWorkload(true, 7, 0, null);
+        CopyWorkload workload = new CopyWorkload(Slots.SHARED, 20_000, 7, 0, null);
         Set<String> made = IntStream.range(0, 1_000)
                 .mapToObj(workload::first)
                 .flatMap(List::stream)
@@ -99,7 +126,7 @@ class CopyWorkloadTest {
     @Test
     void pushesNoElementTwice() {
         List<String> pushed = new ArrayList<>();
-        writes(false, 7).forEach(write -> pushed.addAll(write.pushed()));
+        writes(Slots.ANY, 7).forEach(write -> pushed.addAll(write.pushed()));
         assertThat(pushed).hasSizeGreaterThan(500).doesNotHaveDuplicates();
     }
 }

@@ -26,7 +26,8 @@ class KeywiseControlIT {
                 CopyDrillSettings.random(4).withoutPsync(Changes.TRACKING).withServerBin(DrillFixtures.serverBin());
         Waiter waiter = new Waiter(System::nanoTime);
         try (CopySource source = new CopySource(CopyPlan.of(settings), settings, waiter);
-                CopySide target = CopySide.start("target", Kind.STANDALONE, false, DrillFixtures.serverBin(), null)) {
+                CopySide target = CopySide.start(
+                        "target", Kind.STANDALONE, false, Duration.ZERO, DrillFixtures.serverBin(), null)) {
             KnownValues knownValues = Objects.requireNonNull(source.knownValues());
             LocalServer server = target.deployment().primary();
             knownValues.next();
@@ -50,7 +51,8 @@ class KeywiseControlIT {
 
     @Test
     void theComparisonTellsDatabasesApart() {
-        try (CopySide side = CopySide.start("source", Kind.STANDALONE, false, DrillFixtures.serverBin(), null)) {
+        try (CopySide side =
+                CopySide.start("source", Kind.STANDALONE, false, Duration.ZERO, DrillFixtures.serverBin(), null)) {
             LocalServer server = side.deployment().primary();
             server.command("SET", "key", "value");
             server.command("COPY", "key", "key", "DB", "1");

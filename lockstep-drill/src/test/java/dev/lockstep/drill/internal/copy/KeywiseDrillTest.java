@@ -13,6 +13,7 @@ import java.util.Collections;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** The plan and the judges of a drill without PSYNC. */
@@ -35,9 +36,20 @@ class KeywiseDrillTest {
                 expected.add(CopyFault.KILL_SOURCE);
             }
             assertThat(plan.strikes()).extracting(Strike::fault).containsExactlyInAnyOrderElementsOf(expected);
-            assertThat(plan.refusal()).isEqualTo(new SourceWithoutPsync(Changes.EVENTS, seed % 2 == 0));
+            assertThat(plan.refusal())
+                    .isEqualTo(new SourceWithoutPsync(Changes.EVENTS, seed % 2 == 0, plan.sourcePauses()));
         }
         assertThat(clusters).containsExactly(1, 2, 7, 8, 13, 14, 19, 20);
+    }
+
+    @Test
+    void twentySeedsHaveEachKindOfSourceWithAndWithoutAPause() {
+        assertThat(IntStream.rangeClosed(1, 20)
+                        .mapToObj(seed ->
+                                CopyPlan.of(CopyDrillSettings.random(seed).withoutPsync(Changes.TRACKING)))
+                        .map(plan -> plan.source() + " " + plan.sourcePauses())
+                        .distinct())
+                .hasSize(6);
     }
 
     @Test
@@ -59,7 +71,7 @@ class KeywiseDrillTest {
 
     @Test
     void aCopierMustSayThatItGoesTheWayThatWasAskedFor() {
-        SourceWithoutPsync refusal = new SourceWithoutPsync(Changes.TRACKING, true);
+        SourceWithoutPsync refusal = new SourceWithoutPsync(Changes.TRACKING, true, true);
         String tracking = "CLIENT TRACKING tells which keys change";
         assertThat(refusal.judge(List.of(tracking)).found()).isZero();
         assertThat(refusal.judge(List.of(tracking, "Nothing tells which keys change"))
