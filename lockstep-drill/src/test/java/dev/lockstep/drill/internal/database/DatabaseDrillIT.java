@@ -45,7 +45,10 @@ class DatabaseDrillIT {
     void findsLockstepValidWhileTheUsualWayIsNot() throws InterruptedException {
         DatabaseResult result = new DatabaseDrill(brief()).run();
 
-        assertThat(result.verdict()).as(result.text()).isEqualTo(new Verdict(Verdict.Kind.VALID, List.of()));
+        // The reasons come first, because a summary of failures may keep only the beginning of a message.
+        assertThat(result.verdict())
+                .as("%s%n%s", result.verdict(), result.text())
+                .isEqualTo(new Verdict(Verdict.Kind.VALID, List.of()));
         assertThat(result.caches())
                 .filteredOn(CacheResult::isControl)
                 .as(result.text())
