@@ -65,10 +65,13 @@ final class MomentSource implements AutoCloseable {
 
     /**
      * Pauses writes for so long that all primaries answer within the pause. It lets the pause run out, because {@code CLIENT UNPAUSE}
-     * would also end the pause of a switchover or a cut-over.
+     * would also end the pause of a switchover or a cut-over. A single primary needs no pause.
      */
     RecordedMoment exact() throws RetryLaterException, InterruptedException {
-        ask(0); // no writes are paused for a moment that cannot be had
+        RecordedMoment unpaused = ask(0); // no writes are paused for a moment that cannot be had
+        if (primaries().size() == 1) {
+            return unpaused;
+        }
         int roundTrip = (int) nodes.distance().millis();
         for (int beyond : PAUSES_MILLIS) {
             int millis = roundTrip + beyond;

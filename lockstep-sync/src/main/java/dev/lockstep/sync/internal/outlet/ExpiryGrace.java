@@ -32,7 +32,7 @@ public final class ExpiryGrace {
         return expireAt >= GRACE;
     }
 
-    static long trueTime(long expireAt) {
+    public static long trueTime(long expireAt) {
         return isGraced(expireAt) ? expireAt - GRACE : expireAt;
     }
 }

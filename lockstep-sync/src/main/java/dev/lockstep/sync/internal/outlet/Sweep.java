@@ -102,18 +102,14 @@ public final class Sweep {
         return !more && !found[0];
     }
 
-    /** Removes the {@link ExpiryGrace#GRACE grace} from expiry times, page by page. */
-    public KeyWalk trueTimes() throws RetryLaterException, InterruptedException {
-        return times(Sweep::withoutGrace);
-    }
-
     /** Decides on the expiry time of a key. */
     public interface Times {
         /** The time to write in place of this one; negative to leave it. */
         long of(int database, byte[] key, long time);
     }
 
-    private static long withoutGrace(int database, byte[] key, long time) {
+    /** The {@link Times} that remove the {@link ExpiryGrace#GRACE grace}. */
+    public static long withoutGrace(int database, byte[] key, long time) {
         return ExpiryGrace.isGraced(time) ? ExpiryGrace.trueTime(time) : -1;
     }
 

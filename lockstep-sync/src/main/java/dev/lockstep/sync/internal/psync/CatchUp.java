@@ -1,10 +1,16 @@
 package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.apply.Planner;
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.EffectDecision;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.ExpiryGrace;
+import dev.lockstep.sync.internal.outlet.KeyWalk;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.psync.LiveDecision.Stage;
 import dev.lockstep.sync.internal.psync.LiveDecision.Step;
 import dev.lockstep.sync.internal.spool.Generation;
@@ -12,7 +18,9 @@ import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Position;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -22,6 +30,8 @@ import org.slf4j.LoggerFactory;
 final class CatchUp implements StreamCopy.Inspector {
     private static final Logger LOG = LoggerFactory.getLogger(CatchUp.class);
     private static final long ASK_EVERY_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    /** A longer check would put every new key that expires in doubt, for as long as a large target is scanned. */
+    private static final long CHECK_WHILE_RESTORING_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     /** Work that is done page by page, so that the stream's new expiry times need not wait for its end. */
     private interface Pages {
@@ -32,13 +42,18 @@ final class CatchUp implements StreamCopy.Inspector {
     private final ShardRecordWriter recordWriter;
     private final Planner planner;
     private final KeysInDoubt doubts;
+    private final LateWrites lateWrites;
     private final CopySession session;
     private final Generation generation;
     private final CopyContext context;
     /** The source's offset when it was last asked, which was after the copy fell behind. */
     private long goalOffset = Long.MAX_VALUE;
 
-    private long askedAt;
+    private long nextAskAt;
+    private long restoringSince;
+    /** The keys that may have got the grace of another key since the last page. The pages may have passed them. */
+    private final Set<DatabaseKey> renamed = new HashSet<>();
+
     private @Nullable PossiblyExpiredKeys possiblyExpired;
     private @Nullable Pages pages;
     private Stage stage = Stage.DELAYING;
@@ -49,12 +64,14 @@ final class CatchUp implements StreamCopy.Inspector {
             ShardRecordWriter recordWriter,
             Planner planner,
             KeysInDoubt doubts,
+            LateWrites lateWrites,
             CopySession session,
             Generation generation) {
         this.session = session;
         this.recordWriter = recordWriter;
         this.planner = planner;
         this.doubts = doubts;
+        this.lateWrites = lateWrites;
         this.generation = generation;
         this.context = session.context();
         if (recordWriter.phase() == ShardRecord.Phase.CATCH_UP) {
@@ -70,11 +87,14 @@ final class CatchUp implements StreamCopy.Inspector {
         stage = Stage.DELAYING;
         pages = null;
         goalOffset = Long.MAX_VALUE;
-        askedAt = context.now() - ASK_EVERY_NANOS;
+        nextAskAt = context.now();
     }
 
     @Override
     public void inspect(List<Unit> units) throws RetryLaterException, InterruptedException {
+        if (stage == Stage.RESTORING) {
+            units.forEach(this::noteRenamed);
+        }
         PossiblyExpiredKeys checker = possiblyExpired;
         if (checker == null || units.stream().allMatch(Unit::isEmpty)) {
             return;
@@ -83,6 +103,22 @@ final class CatchUp implements StreamCopy.Inspector {
             recordWriter.become(ShardRecord.Phase.BEHIND); // before any time is written with grace
         }
         checker.check(units, planner.delaysExpiry());
+    }
+
+    private void noteRenamed(Unit unit) {
+        for (int i = 0; i < unit.count(); i++) {
+            CommandWords words = unit.command(i);
+            ReplicatedCommand command = ReplicatedCommand.of(words);
+            if (command != null && PossiblyExpiredKeys.movesTime(command)) {
+                int other = EffectDecision.otherDatabase(command, words);
+                for (int place : command.keys().ifAny(words)) {
+                    DatabaseKey key = DatabaseKey.of(other < 0 ? unit.database(i) : other, words.bytes(place));
+                    if (context.selection().copies(key) && key.database() < context.databases()) {
+                        renamed.add(key);
+                    }
+                }
+            }
+        }
     }
 
     /** Takes the next step, and restores one page of expiry times if that is due. */
@@ -94,15 +130,24 @@ final class CatchUp implements StreamCopy.Inspector {
         }
         if (step == Step.FALL_BEHIND) {
             copy.drain(); // the commands that were planned with true times go first
-            fallBehind(isLive());
+            fallBehind(LiveDecision.mayRepair(stage));
         } else if (step == Step.RESTORE_TIMES) {
             planner.delayExpiry(false);
             pages = pages();
             stage = Stage.RESTORING;
+            restoringSince = context.now();
         }
         if (pages != null) {
             copy.drain();
-            if (!pages.page()) {
+            boolean more = pages.page();
+            for (GraceRemoval removal = removal(renamed); removal.page(); ) {
+                // no further unit may come in between
+            }
+            renamed.clear();
+            if (!more || context.now() - restoringSince > CHECK_WHILE_RESTORING_NANOS) {
+                possiblyExpired = null;
+            }
+            if (!more) {
                 pages = null;
                 othersHaveGrace = false;
                 stage = Stage.REPAIRING;
@@ -122,8 +167,11 @@ final class CatchUp implements StreamCopy.Inspector {
     }
 
     private void askSource() throws InterruptedException {
-        if (context.now() - askedAt >= ASK_EVERY_NANOS) {
-            askedAt = context.now();
+        if (context.now() - nextAskAt >= 0) {
+            // The copy needs the time to reach one offset before it asks for the next.
+            nextAskAt = context.now()
+                    + ASK_EVERY_NANOS
+                    + TimeUnit.MILLISECONDS.toNanos(session.trips().allowanceMillis());
             try {
                 Position source = session.reader().position();
                 // If the source has begun another history, its offset cannot be compared with those of this stream.
@@ -137,13 +185,30 @@ final class CatchUp implements StreamCopy.Inspector {
     private Pages pages() throws RetryLaterException, InterruptedException {
         Collection<DatabaseKey> withGrace =
                 possiblyExpired == null || othersHaveGrace ? null : possiblyExpired.keysWithGrace();
-        if (withGrace == null) {
-            if (recordWriter.phase() != ShardRecord.Phase.BEHIND) {
-                recordWriter.become(ShardRecord.Phase.BEHIND);
-            }
-            return session.sweep().trueTimes()::page;
+        if (withGrace == null && recordWriter.phase() != ShardRecord.Phase.BEHIND) {
+            recordWriter.become(ShardRecord.Phase.BEHIND);
         }
-        return new GraceRemoval(session.primaries(), withGrace)::page;
+        boolean needsScan = lateWrites.needsScan();
+        if (withGrace != null && !needsScan) {
+            return removal(withGrace)::page;
+        }
+        KeyWalk walk = session.sweep().times(this::trueTime);
+        return () -> {
+            boolean more = walk.page();
+            if (!more && needsScan) {
+                lateWrites.scanned();
+            }
+            return more;
+        };
+    }
+
+    private GraceRemoval removal(Collection<DatabaseKey> keys) {
+        return new GraceRemoval(session.primaries(), keys, this::trueTime);
+    }
+
+    private long trueTime(int database, byte[] key, long time) {
+        lateWrites.note(DatabaseKey.of(database, key), ExpiryGrace.trueTime(time));
+        return Sweep.withoutGrace(database, key, time);
     }
 
     /** Whether the copy may block until more of the stream arrives, because it has no pages to restore. */
@@ -164,7 +229,6 @@ final class CatchUp implements StreamCopy.Inspector {
         if (recordWriter.phase() != ShardRecord.Phase.LIVE) {
             recordWriter.become(ShardRecord.Phase.LIVE);
         }
-        possiblyExpired = null;
         stage = Stage.LIVE;
     }
 }

@@ -56,6 +56,10 @@ record CopySession(
                 shardNumber, source, reader, context, primaries, store, replicated, evictions, slots, progress);
     }
 
+    Trips trips() {
+        return new Trips(reader.distance(), primaries.distance());
+    }
+
     /** A sweep over the shard's current slots. */
     Sweep sweep() {
         return new Sweep(primaries, slots.get(), context.selection());

@@ -13,9 +13,11 @@ import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * Stores the {@link KeysInDoubt} of one source shard in the target. Confined to one thread.
@@ -26,6 +28,9 @@ final class DoubtStore {
 
     private static final int BATCH_KEYS = 1_000;
 
+    private record Sent(String command, CompletableFuture<Reply> reply) {}
+
+    private final ArrayDeque<Sent> sent = new ArrayDeque<>();
     private final ServerConnection records;
     private final OwnKeys own;
     private final ReplicaWait replicated;
@@ -88,10 +93,23 @@ final class DoubtStore {
 
     /** Stores the new keys in doubt, so that they survive a crash and a failover of the target. */
     void keep(KeysInDoubt doubts) throws RetryLaterException, InterruptedException {
-        List<DatabaseKey> added = doubts.unwritten();
-        if (!added.isEmpty()) {
-            change("SADD", added);
+        if (send(doubts)) {
             replicated.await();
+            confirm();
+        }
+    }
+
+    /** Sends the new keys in doubt without waiting; false if there are none. */
+    boolean send(KeysInDoubt doubts) {
+        List<DatabaseKey> added = doubts.unwritten();
+        change("SADD", added);
+        return !added.isEmpty();
+    }
+
+    /** Waits until the target has taken all that was sent. */
+    void confirm() throws RetryLaterException, InterruptedException {
+        for (Sent each = sent.poll(); each != null; each = sent.poll()) {
+            records.await(each.reply(), CommandWords.of(each.command()));
         }
     }
 
@@ -100,16 +118,17 @@ final class DoubtStore {
         if (!repaired.isEmpty()) {
             replicated.await();
             change("SREM", repaired);
+            confirm();
         }
     }
 
-    private void change(String command, List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+    private void change(String command, List<DatabaseKey> keys) {
         for (int from = 0; from < keys.size(); from += BATCH_KEYS) {
             List<byte[]> words = new ArrayList<>();
             words.add(ascii(command));
             words.add(ascii(own.doubts()));
             keys.subList(from, Math.min(keys.size(), from + BATCH_KEYS)).forEach(key -> words.add(text(key)));
-            records.ask(CommandWords.of(words.toArray(byte[][]::new)));
+            sent.add(new Sent(command, records.send(CommandWords.of(words.toArray(byte[][]::new)))));
         }
     }
 }

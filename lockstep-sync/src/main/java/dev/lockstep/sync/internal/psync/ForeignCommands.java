@@ -11,6 +11,7 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -36,6 +37,7 @@ final class ForeignCommands {
     private final SourceReader source;
     private final Consumer<String> leftOut;
     private final Map<String, Facts> known = new HashMap<>();
+    private final IdentityHashMap<CommandWords, Reply> keysAhead = new IdentityHashMap<>();
 
     /** @param leftOut receives a warning for each command that is not copied */
     ForeignCommands(SourceReader source, Consumer<String> leftOut) {
@@ -54,6 +56,30 @@ final class ForeignCommands {
             }
         }
         return named;
+    }
+
+    /** Asks in one round trip for what {@link #keys} would ask about each command of these units. */
+    void askAhead(List<Unit> units) throws RetryLaterException, InterruptedException {
+        keysAhead.clear();
+        List<CommandWords> commands = new ArrayList<>();
+        for (Unit unit : known.isEmpty() ? List.<Unit>of() : units) {
+            for (int i = 0; i < unit.count(); i++) {
+                CommandWords words = unit.command(i);
+                Facts facts = ReplicatedCommand.of(words) == null ? known.get(words.name()) : null;
+                if (facts != null && facts.places().depend()) {
+                    commands.add(words);
+                }
+            }
+        }
+        List<Reply> replies =
+                source.askAll(commands.stream().map(ForeignCommands::getKeys).toList());
+        for (int i = 0; i < commands.size(); i++) {
+            keysAhead.put(commands.get(i), replies.get(i));
+        }
+    }
+
+    private static CommandWords getKeys(CommandWords words) {
+        return words.prefixedWith("COMMAND", "GETKEYS");
     }
 
     /** The keys of a command; empty if it is known to change none; null if the source cannot name any. */
@@ -113,7 +139,8 @@ final class ForeignCommands {
     }
 
     private @Nullable List<byte[]> keysOfOne(CommandWords words) throws RetryLaterException, InterruptedException {
-        List<byte[]> keys = source.ask(words.prefixedWith("COMMAND", "GETKEYS")).bulks();
+        Reply ahead = keysAhead.get(words);
+        List<byte[]> keys = (ahead != null ? ahead : source.ask(getKeys(words))).bulks();
         return keys.isEmpty() ? null : keys;
     }
 }

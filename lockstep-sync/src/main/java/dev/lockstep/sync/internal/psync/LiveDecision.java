@@ -7,7 +7,7 @@ package dev.lockstep.sync.internal.psync;
  * DELAYING  → RESTORING   it applies the stream at once, and has reached an offset that the source had after it fell behind
  * RESTORING → REPAIRING   every key has its true expiry time again
  * REPAIRING → LIVE        no key is in doubt, or their repair keeps up with the stream
- * any       → DELAYING    it lags by more than a second, or no stream arrives
+ * any       → DELAYING    it lags by a second more than the distance explains, or no stream arrives
  * </pre>
  */
 final class LiveDecision {
@@ -16,7 +16,7 @@ final class LiveDecision {
      * until it has seen that nothing is missing. The received bytes do not prove that, since more may be in transit. So it asks
      * the source's primary for its offset, and must reach that. */
 
-    /** With more lag a copy counts as behind. */
+    /** With more lag a copy counts as behind, if both sides are near. */
     private static final long MOST_LAG_MILLIS = 1_000;
 
     enum Stage {
@@ -46,14 +46,16 @@ final class LiveDecision {
      * @param prompt whether what arrives is applied at once
      * @param slotsSettled whether the copy has exactly the slots of its shard, and none is importing
      */
-    record Stream(boolean arrives, long lagMillis, boolean prompt, boolean slotsSettled) {}
+    record Stream(boolean arrives, long lagMillis, boolean prompt, boolean slotsSettled, Trips trips) {}
 
     private LiveDecision() {}
 
     /** @param reachedSource whether the copy has reached the offset that {@link Step#ASK_SOURCE} gave, or needs none after a full copy */
     static Step next(Stage stage, Stream stream, boolean reachedSource) {
         if (stage != Stage.DELAYING) {
-            return !stream.arrives() || stream.lagMillis() > MOST_LAG_MILLIS ? Step.FALL_BEHIND : Step.STAY;
+            // Twice, since going live costs as many round trips again, and must not put the copy behind.
+            long mostLag = MOST_LAG_MILLIS + 2 * stream.trips().allowanceMillis();
+            return !stream.arrives() || stream.lagMillis() > mostLag ? Step.FALL_BEHIND : Step.STAY;
         }
         if (!stream.arrives() || !stream.prompt() || !stream.slotsSettled()) {
             return Step.STAY;

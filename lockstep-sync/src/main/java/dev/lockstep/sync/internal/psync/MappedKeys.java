@@ -101,30 +101,45 @@ final class MappedKeys {
         if (selection.map().isNone()) {
             return source.read(keys);
         }
-        List<DatabaseKey> sourceKeys = new ArrayList<>();
-        for (DatabaseKey key : keys) {
-            sourceKeys.add(atSource(key));
-        }
-        List<SourceReader.Value> values = new ArrayList<>();
-        for (SourceReader.Value value : source.read(sourceKeys)) {
-            DatabaseKey key = selection.atTarget(value.key());
-            if (value.payload() == null && !atSource(key).equals(value.key())) {
-                throw new RetryLaterException("the " + key + " has appeared in another database");
+        List<SourceReader.Value> read = source.read(atSource(keys));
+        List<SourceReader.Value> missing =
+                read.stream().filter(value -> value.payload() == null).toList();
+        List<DatabaseKey> now = atSource(
+                missing.stream().map(value -> selection.atTarget(value.key())).toList());
+        for (int i = 0; i < missing.size(); i++) {
+            if (!now.get(i).equals(missing.get(i).key())) {
+                throw new RetryLaterException(
+                        "the " + selection.atTarget(now.get(i)) + " has appeared in another database");
             }
-            values.add(new SourceReader.Value(key, value.payload(), value.expireAt(), value.history(), value.offset()));
         }
-        return values;
+        return read.stream()
+                .map(value -> new SourceReader.Value(
+                        selection.atTarget(value.key()),
+                        value.payload(),
+                        value.expireAt(),
+                        value.history(),
+                        value.offset()))
+                .toList();
     }
 
-    /** The source's key for a key of the target. If several databases may have it, the source is asked which one does. */
-    DatabaseKey atSource(DatabaseKey key) throws RetryLaterException, InterruptedException {
-        List<DatabaseKey> candidates = selection.atSource(key);
-        for (DatabaseKey candidate : candidates.size() > 1 ? candidates : List.<DatabaseKey>of()) {
-            if (!source.existing(candidate.database(), List.of(candidate.bytes()))
-                    .isEmpty()) {
-                return candidate;
-            }
+    /** The source's keys for keys of the target. If several databases may have one, the source is asked which one does. */
+    List<DatabaseKey> atSource(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+        List<List<DatabaseKey>> candidates =
+                keys.stream().map(selection::atSource).toList();
+        Map<Integer, List<byte[]>> asked = new HashMap<>();
+        candidates.stream()
+                .filter(ofOne -> ofOne.size() > 1)
+                .flatMap(List::stream)
+                .forEach(key -> asked.computeIfAbsent(key.database(), none -> new ArrayList<>())
+                        .add(key.bytes()));
+        Set<DatabaseKey> existing = new HashSet<>();
+        for (Map.Entry<Integer, List<byte[]>> each : asked.entrySet()) {
+            source.existing(each.getKey(), each.getValue())
+                    .forEach(name -> existing.add(DatabaseKey.of(each.getKey(), name)));
         }
-        return candidates.get(0);
+        return candidates.stream()
+                .map(ofOne ->
+                        ofOne.stream().filter(existing::contains).findFirst().orElse(ofOne.get(0)))
+                .toList();
     }
 }

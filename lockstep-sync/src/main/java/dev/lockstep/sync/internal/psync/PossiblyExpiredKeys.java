@@ -218,9 +218,7 @@ final class PossiblyExpiredKeys {
     private void onKeys(ReplicatedCommand command, CommandWords words, int database) {
         int[] keys = places(command, words);
         boolean renews = setsTime(command, words) || command == ReplicatedCommand.PERSIST;
-        boolean moves = command.span() == CrossSlotRule.RELOCATED
-                || command.span() == CrossSlotRule.DUPLICATED
-                || command == ReplicatedCommand.MOVE;
+        boolean moves = movesTime(command);
         boolean reads =
                 moves || command.span() == CrossSlotRule.COMPUTED || command.span() == CrossSlotRule.TRANSFERRED;
         Set<Integer> replaced = replaced(command, words, keys);
@@ -243,8 +241,15 @@ final class PossiblyExpiredKeys {
         }
     }
 
+    /** Whether the command gives the expiry time of one key to another. */
+    static boolean movesTime(ReplicatedCommand command) {
+        return command.span() == CrossSlotRule.RELOCATED
+                || command.span() == CrossSlotRule.DUPLICATED
+                || command == ReplicatedCommand.MOVE;
+    }
+
     /** The places of the keys that the command replaces as a whole. */
-    private static Set<Integer> replaced(ReplicatedCommand command, CommandWords words, int[] keys) {
+    static Set<Integer> replaced(ReplicatedCommand command, CommandWords words, int[] keys) {
         Set<Integer> places = new HashSet<>();
         switch (command) {
             case SET, MSETEX -> {

@@ -52,6 +52,7 @@ final class ShardCopy extends CopyThread {
     private final SourceReader reader;
     private final KeysInDoubt doubts;
     private final CheckBarrier barrier;
+    private final ExpiryTable expiries;
 
     /** Null if the source has no slots. */
     private final @Nullable Custody custody;
@@ -63,6 +64,7 @@ final class ShardCopy extends CopyThread {
     private volatile String awaiting = "";
 
     private int divergences;
+    private volatile String stall = "";
 
     private final StreamFollower.Owner followerOwner = new StreamFollower.Owner() {
         @Override
@@ -78,6 +80,11 @@ final class ShardCopy extends CopyThread {
         @Override
         public void inStep() {
             divergences = 0;
+        }
+
+        @Override
+        public void stalled(String why) {
+            stall = why;
         }
     };
 
@@ -104,6 +111,7 @@ final class ShardCopy extends CopyThread {
         this.barrier = barrier;
         this.custody = custody;
         this.doubts = new KeysInDoubt(context.selection());
+        this.expiries = new ExpiryTable(context.newHash());
         this.progress = new ShardProgress(shard, context::now, events);
         this.reader = new SourceReader(shard, newNodes());
     }
@@ -131,6 +139,9 @@ final class ShardCopy extends CopyThread {
             String waits = awaiting;
             if (!waits.isEmpty()) {
                 return missing.isEmpty() ? waits : waits + "; " + missing;
+            }
+            if (missing.isEmpty() && phase == SyncProgress.Phase.CATCH_UP) {
+                return stall;
             }
             return missing.isEmpty() && isOfOtherHistory && phase == SyncProgress.Phase.LIVE
                     ? "the source has begun another history"
@@ -254,6 +265,7 @@ final class ShardCopy extends CopyThread {
             }
             check(session, generation, stored);
             full.begin(recordWriter, doubts);
+            expiries.clear();
         } else {
             barrier.follows(shardNumber, () -> source.isStreaming() || source.isSpoolFull());
         }
@@ -272,7 +284,7 @@ final class ShardCopy extends CopyThread {
                 }
             }
             forbidInterrupt();
-            new StreamFollower(session, recordWriter, generation, gate, followerOwner).run(doubts);
+            new StreamFollower(session, recordWriter, generation, gate, followerOwner).run(doubts, expiries);
         } catch (IOException e) {
             throw session.unreadable(generation, e);
         }

@@ -10,6 +10,7 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /** Holds back a shard's units on other shards' slots until they may be applied. See {@link Custody}. Confined to one thread. */
 final class SlotGate {
@@ -23,6 +24,7 @@ final class SlotGate {
     private final SlotTakeover takeover;
     private final SlotImports imports;
 
+    private final Supplier<Trips> trips;
     private long waited;
 
     SlotGate(CopySession session, Custody custody, SourceNodes nodes, SlotTakeover takeover, SlotImports imports) {
@@ -32,6 +34,7 @@ final class SlotGate {
         this.clock = session.context()::now;
         this.takeover = takeover;
         this.imports = imports;
+        this.trips = session::trips;
     }
 
     SlotImports imports() {
@@ -124,6 +127,6 @@ final class SlotGate {
 
     /** Whether the last unit waited so long that the units after it are late. */
     boolean hasWaitedLong() {
-        return waited > LONG_NANOS;
+        return waited > LONG_NANOS + TimeUnit.MILLISECONDS.toNanos(trips.get().allowanceMillis());
     }
 }

@@ -5,6 +5,7 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
@@ -21,6 +22,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** Reads single values of a source shard, each with the offset at which it was read. Connects on first use. Confined to one thread. */
@@ -41,6 +43,7 @@ final class SourceReader implements AutoCloseable {
 
     private final String shard;
     private final SourceNodes nodes;
+    private Distance distance = Distance.NONE;
 
     /** @param nodes are closed by {@link #close} */
     SourceReader(String shard, SourceNodes nodes) {
@@ -49,7 +52,8 @@ final class SourceReader implements AutoCloseable {
     }
 
     /**
-     * Reads as many of these keys as fit into memory together, and at least the first.
+     * Reads as many of these keys as fit into memory together, and at least the first. It reads the first one last, so no value has
+     * a later offset.
      *
      * @throws RetryLaterException if it may succeed later
      * @throws DivergenceException if it cannot: a value is too large, or the source does not allow it
@@ -59,32 +63,38 @@ final class SourceReader implements AutoCloseable {
         boolean done = false;
         try {
             List<DatabaseKey> batch = fitting(node, keys);
-            List<Value> values = new ArrayList<>();
-            List<CompletableFuture<Reply>> results = new ArrayList<>();
-            List<CompletableFuture<Reply>> queued = new ArrayList<>();
+            List<CommandWords> commands = new ArrayList<>();
+            int[] execs = new int[batch.size()];
             int database = 0;
-            for (DatabaseKey key : batch) {
+            for (int i = batch.size() - 1; i >= 0; i--) {
+                DatabaseKey key = batch.get(i);
                 if (key.database() != database) {
                     database = key.database();
-                    queued.add(node.send(CommandWords.select(database)));
+                    commands.add(CommandWords.select(database));
                 }
-                queued.add(node.send(CommandWords.of("MULTI")));
-                queued.add(node.send(CommandWords.of(ascii("DUMP"), key.bytes())));
-                queued.add(node.send(node.expiries().about(key.bytes())));
-                queued.add(node.send(CommandWords.of("INFO", "replication")));
+                // This deletes a key that has expired. Within the transaction, the deletion would come after the
+                // value's offset.
+                commands.add(node.expiries().about(key.bytes()));
+                commands.add(CommandWords.of("MULTI"));
+                commands.add(CommandWords.of(ascii("DUMP"), key.bytes()));
+                commands.add(node.expiries().about(key.bytes()));
+                commands.add(CommandWords.of("INFO", "replication"));
                 if (node.expiries() == ExpiryTimes.LEFT) {
-                    queued.add(node.send(CommandWords.of("TIME")));
+                    commands.add(CommandWords.of("TIME"));
                 }
-                results.add(node.send(CommandWords.of("EXEC")));
+                execs[i] = commands.size();
+                commands.add(CommandWords.of("EXEC"));
             }
             if (database != 0) {
-                queued.add(node.send(CommandWords.select(0)));
+                commands.add(CommandWords.select(0));
             }
-            for (CompletableFuture<Reply> each : queued) {
-                node.await(each, CommandWords.of("DUMP"));
+            List<Reply> replies = node.askAll(commands);
+            for (Reply each : replies) {
+                node.accepted(each, CommandWords.of("DUMP"));
             }
-            for (int i = 0; i < results.size(); i++) {
-                values.add(value(batch.get(i), node.await(results.get(i), CommandWords.of("DUMP")), node.expiries()));
+            List<Value> values = new ArrayList<>();
+            for (int i = 0; i < batch.size(); i++) {
+                values.add(value(batch.get(i), replies.get(execs[i]), node.expiries()));
             }
             done = true;
             return values;
@@ -108,23 +118,30 @@ final class SourceReader implements AutoCloseable {
         return KeyConflicts.find(nodes.of(shard), selection);
     }
 
-    /** Whether a hash has none of these fields now, or is not there at all; false if the user may not ask. */
-    boolean lacks(DatabaseKey key, Set<ByteBuffer> fields) throws RetryLaterException, InterruptedException {
-        ServerConnection node = nodes.of(shard);
-        List<byte[]> words = new ArrayList<>(List.of(ascii("HMGET"), key.bytes()));
-        for (ByteBuffer field : fields) {
-            byte[] name = new byte[field.remaining()];
-            field.duplicate().get(name);
-            words.add(name);
+    /** Whether a hash has none of these fields now, or is not there at all; false if the user may not ask. One answer for each. */
+    List<Boolean> lack(List<DatabaseKey> keys, List<Set<ByteBuffer>> fields)
+            throws RetryLaterException, InterruptedException {
+        List<CommandWords> commands = new ArrayList<>();
+        for (int i = 0; i < keys.size(); i++) {
+            List<byte[]> words =
+                    new ArrayList<>(List.of(ascii("HMGET"), keys.get(i).bytes()));
+            for (ByteBuffer field : fields.get(i)) {
+                byte[] name = new byte[field.remaining()];
+                field.duplicate().get(name);
+                words.add(name);
+            }
+            commands.add(CommandWords.select(keys.get(i).database()));
+            commands.add(CommandWords.of(words.toArray(byte[][]::new)));
         }
-        CompletableFuture<Reply> selected = node.send(CommandWords.select(key.database()));
-        CompletableFuture<Reply> values = node.send(CommandWords.of(words.toArray(byte[][]::new)));
-        if (key.database() != 0) {
-            node.send(CommandWords.select(0));
+        if (keys.stream().anyMatch(key -> key.database() != 0)) {
+            commands.add(CommandWords.select(0));
         }
-        return node.awaitOrError(selected, CommandWords.of("SELECT")) instanceof Reply.Status
-                && node.awaitOrError(values, CommandWords.of("HMGET")) instanceof Reply.Many many
-                && many.elements().stream().allMatch(value -> value instanceof Reply.Nil);
+        List<Reply> replies = askAll(commands);
+        return IntStream.range(0, keys.size())
+                .mapToObj(i -> replies.get(2 * i) instanceof Reply.Status
+                        && replies.get(2 * i + 1) instanceof Reply.Many many
+                        && many.elements().stream().allMatch(value -> value instanceof Reply.Nil))
+                .toList();
     }
 
     /** The keys that fit into memory together. */
@@ -171,6 +188,27 @@ final class SourceReader implements AutoCloseable {
 
     boolean isRedisBefore7() {
         return nodes.isRedisBefore7(shard);
+    }
+
+    /** As {@link #ask}, in one round trip. */
+    List<Reply> askAll(List<CommandWords> questions) throws RetryLaterException, InterruptedException {
+        return questions.isEmpty() ? List.of() : nodes.of(shard).askAll(questions);
+    }
+
+    /** Finds out how far the primary is, if it answers. A single reply may be slow by chance. */
+    void measure() throws InterruptedException {
+        try {
+            position();
+            position();
+        } catch (RetryLaterException | OperatorNeededException e) {
+            // The stream may come from a replica while the primary is down. Later questions measure too.
+        }
+    }
+
+    /** Of the primary, when it last answered. */
+    Distance distance() {
+        distance = nodes.isConnected() ? nodes.distance() : distance;
+        return distance;
     }
 
     Deployment deployment() {

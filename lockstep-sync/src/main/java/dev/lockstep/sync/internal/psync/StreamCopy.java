@@ -13,6 +13,7 @@ import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.outlet.TouchedKeys;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.KeyDiffersException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
@@ -24,6 +25,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** Applies a stream to the target unit by unit, from an offset that all slots have passed. Confined to one thread. */
@@ -55,11 +57,15 @@ final class StreamCopy {
     private final @Nullable SlotGate gate;
     private final ForeignCommands foreign;
     private final TouchedKeyReporter touchedKeys;
+    private final TouchedKeys touched = new TouchedKeys();
+    private final TouchedKeyReporter ownTouchedKeys;
     private final MappedKeys mapping;
+    private final LongSupplier clock;
     /** The database that is selected from an offset on. */
     private final TreeMap<Long, Integer> databases = new TreeMap<>();
 
     private long units;
+    private long crossingNanos;
     /** The end of the last unit that was taken. */
     private long taken;
 
@@ -88,7 +94,9 @@ final class StreamCopy {
         this.gate = gate;
         this.foreign = new ForeignCommands(session.reader(), context.leftOut());
         this.touchedKeys = new TouchedKeyReporter(context.touched(), context.selection());
-        this.ahead = new UnitsAhead(stream, foreign);
+        this.ownTouchedKeys = new TouchedKeyReporter(touched, context.selection());
+        this.ahead = new UnitsAhead(stream, foreign, session.primaries());
+        this.clock = context::now;
         this.taken = record.offset();
         databases.put(taken, record.database());
     }
@@ -121,6 +129,16 @@ final class StreamCopy {
     /** The latest offset from which a later session may read the stream. */
     long resumable() {
         return gate == null ? frontier() : gate.imports().resumable(frontier());
+    }
+
+    /** Tells its listeners of the keys of each unit that is {@link #taken}. */
+    TouchedKeys touched() {
+        return touched;
+    }
+
+    /** How much time commands across slots have taken. */
+    long crossingNanos() {
+        return crossingNanos;
     }
 
     /** How many units have been read. */
@@ -162,6 +180,7 @@ final class StreamCopy {
     private void takeAll(List<Unit> units) throws RetryLaterException, InterruptedException {
         if (!units.isEmpty()) {
             List<Unit> mapped = mapping.atTarget(units);
+            foreign.askAhead(mapped);
             inspector.inspect(mapped);
             sender.storeDoubts();
             for (int i = 0; i < units.size(); i++) {
@@ -169,6 +188,11 @@ final class StreamCopy {
             }
             sender.storeDoubts();
         }
+    }
+
+    /** As {@link TransactionSender#confirmDoubts}. */
+    void confirmDoubts() throws RetryLaterException, InterruptedException {
+        sender.confirmDoubts();
     }
 
     /** Applies all that has been read. */
@@ -185,6 +209,7 @@ final class StreamCopy {
         }
         Plan plan = plan(unit);
         touchedKeys.report(unit);
+        ownTouchedKeys.report(unit);
         if (queue.hasStepWithin(unit.from(), unit.to())) {
             doubts.replayedInSteps(unit);
             sender.storeDoubts();
@@ -231,6 +256,7 @@ final class StreamCopy {
             keys = mapping.names(keys);
         }
         touchedKeys.report(database, keys);
+        ownTouchedKeys.report(database, keys);
         keys.forEach(key -> doubts.add(DatabaseKey.of(database, key)));
         return true;
     }
@@ -260,7 +286,9 @@ final class StreamCopy {
                 noteReplayed(++steps.offset, local.bySlot());
                 queue.addStep(steps.offset, local.bySlot());
             } else if (step instanceof Plan.Step.Crossing crossing) {
+                long begun = clock.getAsLong();
                 cross(crossing, steps);
+                crossingNanos += clock.getAsLong() - begun;
             }
         }
         queue.add(unit.to(), Map.of());

@@ -29,6 +29,9 @@ final class StreamFollower {
 
         /** Called repeatedly while the target is in step, and no key is known to differ. */
         void inStep();
+
+        /** Called repeatedly with the reason why the copy does not become live; empty if there is none. */
+        void stalled(String why);
     }
 
     private final CopySession session;
@@ -53,15 +56,17 @@ final class StreamFollower {
         this.owner = owner;
     }
 
-    /** @param doubts the keys in doubt, including those of earlier sessions */
-    void run(KeysInDoubt doubts) throws RetryLaterException, InterruptedException, IOException {
+    /** @param doubts and {@code expiries}: including those of earlier sessions */
+    void run(KeysInDoubt doubts, ExpiryTable expiries) throws RetryLaterException, InterruptedException, IOException {
         ShardRecord record = recordWriter.record();
         generation.releaseSnapshot();
-        ApplyQueue queue = new ApplyQueue(record.offset(), TRANSACTION_COMMANDS);
+        ApplyQueue queue =
+                new ApplyQueue(record.offset(), session.primaries().distance().batch(TRANSACTION_COMMANDS));
         session.store().checkpoints(record).forEach(queue::holds);
         doubts.appliedUpTo(record.offset());
         doubts.begin(session.doubtStore().read(context.selection()), record.phase() != ShardRecord.Phase.CATCH_UP);
-        KeyRepair repair = new KeyRepair(session, doubts, recordWriter, gate);
+        session.reader().measure();
+        LateWrites lateWrites = new LateWrites(session, expiries, doubts);
         Planner planner = new Planner(
                 new TargetFit(
                         context.shape(),
@@ -74,27 +79,30 @@ final class StreamFollower {
         if (session.reader().isRedisBefore7()) {
             planner.expectClaimsOfDeletedEntries();
         }
-        CatchUp catchUp = new CatchUp(recordWriter, planner, doubts, session, generation);
+        CatchUp catchUp = new CatchUp(recordWriter, planner, doubts, lateWrites, session, generation);
         StreamCopy copy = new StreamCopy(
                 session,
                 new CommandStream(generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK),
                 record,
                 planner,
-                new TransactionSender(session, queue, record.copyId(), doubts, owner::diverged),
+                new TransactionSender(session, queue, record.copyId(), doubts, lateWrites, owner::diverged),
                 doubts,
                 catchUp,
                 gate == null ? null : gate.gate());
         if (gate != null) {
             gate.setStream(copy, planner, catchUp);
         }
-        follow(copy, catchUp, doubts, repair);
+        follow(copy, catchUp, doubts, lateWrites);
         copy.drain();
+        copy.confirmDoubts();
     }
 
-    private void follow(StreamCopy copy, CatchUp catchUp, KeysInDoubt doubts, KeyRepair repair)
+    private void follow(StreamCopy copy, CatchUp catchUp, KeysInDoubt doubts, LateWrites lateWrites)
             throws RetryLaterException, InterruptedException, IOException {
         DurableFrontier durable =
                 new DurableFrontier(session.replicated(), recordWriter.record().offset(), context.now());
+        KeyRepair repair = new KeyRepair(session, copy, doubts, lateWrites, recordWriter, gate);
+        Stall stall = new Stall(generation.end() - copy.frontier(), context.now());
         boolean settled = gate == null;
         boolean guardArmed = false;
         Promptness promptness = new Promptness(generation.end(), context::now);
@@ -105,6 +113,7 @@ final class StreamFollower {
                 guardArmed = true;
             }
             session.progress().phase(recordWriter.phase());
+            lateWrites.watchIfFar();
             copy.applyAvailable(catchUp.mayWaitForStream());
             session.check(generation);
             if (gate != null) {
@@ -113,20 +122,28 @@ final class StreamFollower {
             }
             doubts.appliedUpTo(copy.frontier());
             long lag = session.progress().stream(doubts.heldUpTo(), copy.frontier(), generation.end(), copy.units());
-            boolean prompt = promptness.isPrompt(copy.frontier(), generation.end());
-            catchUp.advance(copy, new LiveDecision.Stream(session.source().isStreaming(), lag, prompt, settled));
+            Trips trips = session.trips();
+            boolean prompt = promptness.isPrompt(copy.frontier(), generation.end(), trips.allowanceMillis());
+            LiveDecision.Stream stream =
+                    new LiveDecision.Stream(session.source().isStreaming(), lag, prompt, settled, trips);
+            long waiting = generation.end() - copy.frontier();
+            owner.stalled(
+                    stall.why(new Stall.State(catchUp.stage(), stream, waiting, copy.crossingNanos()), context.now()));
+            catchUp.advance(copy, stream);
             boolean repairKeepsUp = false;
             if (LiveDecision.mayRepair(catchUp.stage())) {
-                repair.advance(copy, generation);
-                repairKeepsUp = !repair.isDone() && repairPromptness.isPrompt(doubts.heldUpTo(), copy.frontier());
+                repair.advance(generation);
+                repairKeepsUp = !repair.isDone()
+                        && repairPromptness.isPrompt(doubts.heldUpTo(), copy.frontier(), 2 * trips.allowanceMillis());
             } else {
-                repair.suspend(copy);
+                repair.suspend();
             }
             if (LiveDecision.goesLive(catchUp.stage(), repair.isDone(), repairKeepsUp)) {
                 catchUp.goLive();
                 owner.inStep();
             }
             if (durable.poll(copy.resumable(), context.now())) {
+                copy.confirmDoubts();
                 recordWriter.write(recordWriter
                         .record()
                         .at(

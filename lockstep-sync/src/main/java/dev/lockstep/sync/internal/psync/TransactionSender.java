@@ -29,6 +29,7 @@ final class TransactionSender {
     private final ApplyQueue queue;
     private final TargetNodes primaries;
     private final KeysInDoubt doubts;
+    private final LateWrites lateWrites;
     private final DoubtStore doubtStore;
     private final Consumer<String> diverged;
     private final byte[] field;
@@ -39,10 +40,16 @@ final class TransactionSender {
 
     /** @param diverged called at once, on an event loop, if a transaction failed and its effect is unknown */
     TransactionSender(
-            CopySession session, ApplyQueue queue, long copyId, KeysInDoubt doubts, Consumer<String> diverged) {
+            CopySession session,
+            ApplyQueue queue,
+            long copyId,
+            KeysInDoubt doubts,
+            LateWrites lateWrites,
+            Consumer<String> diverged) {
         this.queue = queue;
         this.primaries = session.primaries();
         this.doubts = doubts;
+        this.lateWrites = lateWrites;
         this.doubtStore = session.doubtStore();
         this.diverged = diverged;
         this.field = TargetStore.fieldBytes(session.shardNumber());
@@ -78,7 +85,12 @@ final class TransactionSender {
         for (; ending != null; ending = endings.poll()) {
             receive(ending);
         }
-        storeDoubts();
+        doubtStore.send(doubts);
+    }
+
+    /** Waits until the target has the keys that replies have put in doubt. Call it before the recorded offset passes them. */
+    void confirmDoubts() throws RetryLaterException, InterruptedException {
+        doubtStore.confirm();
     }
 
     void storeDoubts() throws RetryLaterException, InterruptedException {
@@ -94,7 +106,9 @@ final class TransactionSender {
     private void sendAll() throws RetryLaterException, InterruptedException {
         for (TargetNode primary : primaries.all()) {
             if (!inFlight.containsKey(primary)) {
-                List<ApplyQueue.Transaction> taken = queue.take(slot -> primaries.owns(primary, slot), BATCH_BYTES);
+                List<ApplyQueue.Transaction> taken = queue.take(
+                        slot -> primaries.owns(primary, slot),
+                        primary.link().distance().batch(BATCH_BYTES));
                 if (!taken.isEmpty()) {
                     send(primary, taken);
                 }
@@ -136,7 +150,7 @@ final class TransactionSender {
         endings.add(ending);
     }
 
-    private void receive(Ending ending) throws RetryLaterException {
+    private void receive(Ending ending) throws RetryLaterException, InterruptedException {
         ApplyQueue.Transaction transaction = ending.transaction();
         TargetNode primary = primaries.of(transaction.slot());
         Reply.Failure refusal = ending.refusal();
@@ -153,6 +167,7 @@ final class TransactionSender {
                     "the transaction up to offset " + transaction.end() + " went wrong: " + ending.trouble());
         }
         doubts.addReported();
+        lateWrites.committed(transaction.commands());
         if (!doubts.isEmpty()) {
             transaction.commands().forEach(command -> doubts.follow(command.database(), command.words()));
         }

@@ -1,10 +1,16 @@
 package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.CrossSlotRule;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -12,14 +18,22 @@ import org.jspecify.annotations.Nullable;
 final class UnitsAhead {
 
     private static final int BATCH_UNITS = 1_000;
+    /** A batch of a copy that is behind costs this many round trips. */
+    private static final int TRIPS_OF_BATCH = 4;
+
+    private static final int TRIPS_OF_CROSSING = 3;
+    /** A batch ends once its commands across slots take this long, so that the copy sees its lag. */
+    private static final long CROSSINGS_MILLIS = 1_000;
 
     private final CommandStream stream;
     private final ForeignCommands foreign;
+    private final TargetNodes target;
     private long until = Long.MAX_VALUE;
     /** A unit that has been read, but ends after {@link #until}. */
     private @Nullable Unit held;
 
-    UnitsAhead(CommandStream stream, ForeignCommands foreign) {
+    UnitsAhead(CommandStream stream, ForeignCommands foreign, TargetNodes target) {
+        this.target = target;
         this.stream = stream;
         this.foreign = foreign;
     }
@@ -38,13 +52,38 @@ final class UnitsAhead {
     List<Unit> read(long bytes, long waitNanos) throws RetryLaterException, IOException, InterruptedException {
         List<Unit> units = new ArrayList<>();
         long room = bytes;
+        Distance distance = target.distance();
+        int most = BATCH_UNITS + TRIPS_OF_BATCH * (distance.batch(BATCH_UNITS) - BATCH_UNITS);
+        long crossingMillis = target.isSharded() ? TRIPS_OF_CROSSING * distance.millis() : 0;
+        long millisLeft = CROSSINGS_MILLIS;
         Unit unit = next(waitNanos);
         while (unit != null) {
             units.add(unit);
             room -= unit.to() - unit.from();
-            unit = units.size() < BATCH_UNITS && room > 0 ? next(0) : null;
+            millisLeft -= crossingMillis == 0 ? 0 : crossingMillis * crossings(unit);
+            unit = units.size() < most && room > 0 && millisLeft > 0 ? next(0) : null;
         }
         return units;
+    }
+
+    private static int crossings(Unit unit) {
+        int found = 0;
+        for (int i = 0; i < unit.count(); i++) {
+            CommandWords words = unit.command(i);
+            ReplicatedCommand command = ReplicatedCommand.of(words);
+            if (command != null
+                    && command.span() != CrossSlotRule.ONE_SLOT
+                    && command.span() != CrossSlotRule.INDEPENDENT) {
+                found += Arrays.stream(command.keys().ifAny(words))
+                                        .map(words::slot)
+                                        .distinct()
+                                        .count()
+                                > 1
+                        ? 1
+                        : 0;
+            }
+        }
+        return found;
     }
 
     private @Nullable Unit next(long waitNanos) throws RetryLaterException, IOException, InterruptedException {

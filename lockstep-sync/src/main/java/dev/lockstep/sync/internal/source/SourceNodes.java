@@ -123,6 +123,10 @@ public final class SourceNodes implements AutoCloseable {
                 .toList();
     }
 
+    public boolean isConnected() {
+        return !connected.isEmpty();
+    }
+
     /** Of the farthest node that is connected. */
     public Distance distance() {
         return connected.values().stream().map(ServerConnection::distance).reduce(Distance.NONE, Distance::max);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.internal.psync.LiveDecision.Stage;
 import dev.lockstep.sync.internal.psync.LiveDecision.Step;
+import dev.lockstep.sync.internal.server.Distance;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -35,9 +36,31 @@ class LiveDecisionTest {
             boolean settled,
             boolean reached,
             Step step) {
-        assertThat(LiveDecision.next(stage, new LiveDecision.Stream(arrives, lag, prompt, settled), reached))
+        assertThat(LiveDecision.next(
+                        stage, new LiveDecision.Stream(arrives, lag, prompt, settled, trips(0, 0)), reached))
                 .as(name)
                 .isEqualTo(step);
+    }
+
+    private static Trips trips(long source, long target) {
+        return new Trips(new Distance(source), new Distance(target));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        // round trips to the source and the target, the most lag that is live
+        "0,   0,   1000",
+        "150, 0,   2200",
+        "0,   30,  1600",
+        "0,   150, 4000",
+        "300, 300, 9400",
+    })
+    void theLagThatTheDistanceExplainsIsLive(long source, long target, long most) {
+        Trips trips = trips(source, target);
+        assertThat(LiveDecision.next(Stage.LIVE, new LiveDecision.Stream(true, most, false, true, trips), true))
+                .isEqualTo(Step.STAY);
+        assertThat(LiveDecision.next(Stage.LIVE, new LiveDecision.Stream(true, most + 1, false, true, trips), true))
+                .isEqualTo(Step.FALL_BEHIND);
     }
 
     @ParameterizedTest

@@ -8,10 +8,11 @@ import org.junit.jupiter.api.Test;
 class PromptnessTest {
 
     private long nanos;
+    private long allowanceMillis;
 
     private boolean look(Promptness promptness, long millisLater, long applied, long end) {
         nanos += TimeUnit.MILLISECONDS.toNanos(millisLater);
-        return promptness.isPrompt(applied, end);
+        return promptness.isPrompt(applied, end, allowanceMillis);
     }
 
     @Test
@@ -24,6 +25,16 @@ class PromptnessTest {
         assertThat(look(promptness, 200, 1_450, 1_600)).as("it took longer").isFalse();
         assertThat(look(promptness, 10, 1_600, 1_700)).isFalse();
         assertThat(look(promptness, 10, 1_700, 1_800)).as("as fast again").isTrue();
+    }
+
+    @Test
+    void theDistanceIsNoBacklog() {
+        allowanceMillis = 1_200;
+        Promptness promptness = new Promptness(1_000, () -> nanos);
+        assertThat(look(promptness, 240, 1_000, 1_200)).isTrue();
+        assertThat(look(promptness, 1_301, 1_200, 1_400))
+                .as("it took longer than that explains")
+                .isFalse();
     }
 
     @Test
