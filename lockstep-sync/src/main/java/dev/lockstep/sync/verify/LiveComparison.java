@@ -58,7 +58,7 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     /** Connects to both sides. */
     LiveComparison(VerifySettings settings, TouchedKeys touched, Consumer<VerifyResult> results, Consumer<String> steps)
             throws InterruptedException {
-        this.progress = new ProgressLines(steps, System::nanoTime);
+        this.progress = new ProgressLines(steps, this::now);
         this.settings = settings.alsoTelling(progress);
         this.run = VerifyRun.open(this.settings);
         this.touched = touched;
@@ -71,6 +71,10 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
                 settings.filter().isAll()
                         && settings.databases().isEmpty()
                         && settings.map().isNone());
+    }
+
+    private long now() {
+        return run.now();
     }
 
     void listen(ServerAccess target) throws RetryLaterException, InterruptedException {
@@ -92,6 +96,7 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
 
     @Override
     public void compareAll() throws InterruptedException {
+        progress.begin();
         CountDownLatch scanned = new CountDownLatch(1);
         Future<?> rounds = run.inBackground(() -> {
             while (scanned.getCount() > 0) {
@@ -116,7 +121,7 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     public void keepUp() throws InterruptedException {
         targetChanges.keepOpen();
         Set<DatabaseKey> keys = takeMarked();
-        if (run.now() - largeRestUntil < 0) {
+        if (now() - largeRestUntil < 0) {
             for (DatabaseKey key : large) {
                 if (keys.remove(key)) {
                     markAgain(key.database(), key.bytes());
@@ -137,11 +142,11 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     public boolean narrow(boolean pauses) throws InterruptedException {
         Narrowing narrowing = new Narrowing();
         while (marks.lostTrack() == null) {
-            long begun = run.now();
+            long begun = now();
             targetChanges.awaitAll();
             long reportedBefore = reported.get();
             Round round = compare(takeMarked(), progress::onRound);
-            long took = run.now() - begun;
+            long took = now() - begun;
             Narrowing.Next next =
                     marks.hasOverflowed() ? Narrowing.Next.GIVE_UP : narrowing.after(took, run.distance());
             if (next == Narrowing.Next.PAUSE) {
@@ -211,12 +216,12 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
 
     /** Reads the keys, and marks those that differ again. */
     private Round compare(Set<DatabaseKey> keys, Consumer<Round> meanwhile) throws InterruptedException {
-        long begun = run.now();
+        long begun = now();
         Round round = read(keys, meanwhile);
         round.unequal().forEach((database, names) -> names.forEach(name -> markAgain(database, name)));
         large.removeIf(keys::contains);
         if (large.addAll(round.largeKeys())) {
-            largeRestUntil = run.now() + REST_OF_LARGE_KEYS * (run.now() - begun);
+            largeRestUntil = now() + REST_OF_LARGE_KEYS * (now() - begun);
         }
         return round;
     }

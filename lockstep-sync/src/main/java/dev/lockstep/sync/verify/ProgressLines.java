@@ -17,7 +17,6 @@ final class ProgressLines implements VerifyListener {
     ProgressLines(Consumer<String> steps, LongSupplier clock) {
         this.steps = steps;
         this.clock = clock;
-        begin();
     }
 
     /** Begins a step of the cut-over. A short one prints nothing. */

@@ -23,6 +23,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** One connection to one server, in one of its databases, on which only reading commands are sent. Thread-safe. */
@@ -33,16 +34,23 @@ final class ReadConnection implements AutoCloseable {
     private final NodeAddress address;
     private final StatefulRedisConnection<byte[], byte[]> connection;
     private final Duration patience;
+    private final LongSupplier clock;
     private final AtomicBoolean closed = new AtomicBoolean();
     private volatile long roundTrip = Long.MAX_VALUE;
-    private volatile long heardAt = System.nanoTime();
+    private volatile long heardAt;
     private String runId = "";
     private ServerTraits traits = new ServerTraits(false, false, false, false, false);
 
-    private ReadConnection(NodeAddress address, StatefulRedisConnection<byte[], byte[]> connection, Duration patience) {
+    private ReadConnection(
+            NodeAddress address,
+            StatefulRedisConnection<byte[], byte[]> connection,
+            Duration patience,
+            LongSupplier clock) {
         this.address = address;
         this.connection = connection;
         this.patience = patience;
+        this.clock = clock;
+        this.heardAt = clock.getAsLong();
     }
 
     /**
@@ -50,7 +58,8 @@ final class ReadConnection implements AutoCloseable {
      *
      * @throws RedisException if it cannot be reached, does not answer in time, or refuses
      */
-    static ReadConnection open(RedisClient client, Deployment deployment, NodeAddress address, int database)
+    static ReadConnection open(
+            RedisClient client, Deployment deployment, NodeAddress address, int database, LongSupplier clock)
             throws InterruptedException {
         RedisURI uri = deployment.dataNode(address);
         uri.setDatabase(database);
@@ -64,7 +73,8 @@ final class ReadConnection implements AutoCloseable {
             ReadConnection node = new ReadConnection(
                     address,
                     opening.get(bound.toMillis(), TimeUnit.MILLISECONDS),
-                    deployment.timeout().dividedBy(3));
+                    deployment.timeout().dividedBy(3),
+                    clock);
             node.identify();
             return node;
         } catch (ExecutionException | TimeoutException e) {
@@ -169,7 +179,7 @@ final class ReadConnection implements AutoCloseable {
     final class Sent {
         private final List<ReadCommand> commands;
         private final CountDownLatch open;
-        private final long sentAt = System.nanoTime();
+        private final long sentAt = clock.getAsLong();
 
         private Sent(List<ReadCommand> commands) {
             this.commands = commands;
@@ -178,7 +188,7 @@ final class ReadConnection implements AutoCloseable {
 
         private void oneEnded() {
             if (open.getCount() == 1) {
-                long now = System.nanoTime();
+                long now = clock.getAsLong();
                 heardAt = now;
                 roundTrip = Math.min(roundTrip, now - sentAt);
             }
@@ -188,7 +198,7 @@ final class ReadConnection implements AutoCloseable {
         /** Returns when all have ended, or so many milliseconds after they were sent. */
         void awaitAtMost(long millis) throws InterruptedException {
             boolean unused = open.await(
-                    sentAt + TimeUnit.MILLISECONDS.toNanos(millis) - System.nanoTime(), TimeUnit.NANOSECONDS);
+                    sentAt + TimeUnit.MILLISECONDS.toNanos(millis) - clock.getAsLong(), TimeUnit.NANOSECONDS);
         }
 
         /**
@@ -214,7 +224,7 @@ final class ReadConnection implements AutoCloseable {
         }
 
         private long patienceLeft() {
-            long now = System.nanoTime();
+            long now = clock.getAsLong();
             return patience.toNanos() - Math.min(now - sentAt, now - heardAt);
         }
     }

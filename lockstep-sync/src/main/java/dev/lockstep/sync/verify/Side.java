@@ -250,7 +250,7 @@ final class Side implements AutoCloseable {
             if (closed) {
                 throw new RedisException("the comparison has ended");
             }
-            ReadConnection made = ReadConnection.open(client, deployment, address, database);
+            ReadConnection made = ReadConnection.open(client, deployment, address, database, clock);
             nodes.put(place, made);
             return made;
         }
