@@ -32,6 +32,8 @@ class UsageTest {
                       copies a deployment, and then every change, until Ctrl-C
                   lockstep verify --from redis://old:6379 --to redis-cluster://new:7000
                       compares two deployments, and names every key that differs
+                  lockstep cut-over --to redis-cluster://new:7000
+                      ends a running copy, so that the application can switch
                   lockstep backup --from redis://old:6379 --dir backup
                       keeps a snapshot and every later write, until Ctrl-C
                   lockstep drill
@@ -207,7 +209,7 @@ class UsageTest {
         assertThat(Run.of("help", "Switch").err()).contains("Did you mean: lockstep watch or lockstep switchover?");
         assertThat(Run.of("frobnicate").err())
                 .contains(
-                        "The commands are up, status, doctor, watch, switchover, sync, verify, backup, restore, drill, help.");
+                        "The commands are up, status, doctor, watch, switchover, sync, verify, cut-over, backup, restore, drill, help.");
     }
 
     @ParameterizedTest
