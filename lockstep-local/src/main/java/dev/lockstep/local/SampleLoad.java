@@ -102,9 +102,9 @@ public final class SampleLoad {
         String session = session(random.nextInt(SESSIONS));
         String limit = "limit:" + random.nextInt(USERS);
         String lock = "lock:" + random.nextInt(USERS);
+        int seconds = random.nextBoolean() ? 1 + random.nextInt(4) : 1_800;
         return switch (random.nextInt(10)) {
-            case 0, 1, 2, 3 ->
-                on(session, "SET", session, ("user " + serial++ + " ").repeat(10), "EX", 1 + random.nextInt(30));
+            case 0, 1, 2, 3 -> on(session, "SET", session, ("user " + serial++ + " ").repeat(10), "EX", seconds);
             case 4 -> on(session, "DEL", session);
             case 5, 6, 7 -> on(limit, "EVAL", LIMIT, 1, limit);
             case 8 -> on(lock, "SET", lock, serial++, "NX", "PX", 2_000);

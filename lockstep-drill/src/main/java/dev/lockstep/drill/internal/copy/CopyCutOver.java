@@ -62,7 +62,7 @@ final class CopyCutOver {
             // A paused primary does not answer its Sentinels.
             sentinel.command("SENTINEL", "SET", PRIMARY_NAME, "down-after-milliseconds", "" + HOLD.toMillis());
         }
-        source.writer().resume();
+        source.writer().resumeCalmly();
         CompletableFuture<Copier.Ending> ending = copier.last();
         long from = now();
         OrderedCutOver result = order(listener);

@@ -63,6 +63,7 @@ final class CopyWriter implements AutoCloseable {
     private final Map<String, Exclusive<String, String>> exclusives = new HashMap<>();
     private final Thread thread = Daemons.create("drill-writer", this::write);
     private volatile boolean stopped;
+    private volatile boolean makesUp = true;
     private volatile boolean onlyPolls;
     private volatile boolean polled;
     private volatile boolean behind;
@@ -154,7 +155,7 @@ final class CopyWriter implements AutoCloseable {
                 long done = workload.isKeywise() ? ledger.countAcknowledged() - before : sent + size;
                 long due = begun + done * TimeUnit.SECONDS.toNanos(1) / rate;
                 long now = waiter.clock().getAsLong();
-                if (workload.isKeywise()) {
+                if (workload.isKeywise() && makesUp) {
                     // This drill is about its rate, so the writer makes up for writes that were refused or missed.
                     behind = due < now;
                     TimeUnit.NANOSECONDS.sleep(Math.max(due - now, LEAST_PAUSE_NANOS));
@@ -313,6 +314,12 @@ final class CopyWriter implements AutoCloseable {
     /** Resumes after {@link #pause}. */
     void resume() {
         batchPermit.release();
+    }
+
+    /** Resumes after {@link #pause} at the usual rate, and makes up for no missed write any more. */
+    void resumeCalmly() {
+        makesUp = false;
+        resume();
     }
 
     /** Stops writing, and goes on as a consumer that finds no work. A batch that has begun is still sent. */
