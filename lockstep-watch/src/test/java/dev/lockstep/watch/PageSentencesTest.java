@@ -45,7 +45,7 @@ class PageSentencesTest {
                 "sync", "PsyncConnection|PsyncRefusal|PsyncSource|RetryLaterException|ServerLinkOpener|ShardArrival")));
         MADE.addAll(Sentences.in(sources("sync", "ClosedFiles|FolderReader|CheckedText")));
         MADE.addAll(Sentences.passedTo(
-                "RetryLaterException|slotsMoving|SlotsMovedException|Trouble|hindered|setback|startOver",
+                "RetryLaterException|unanswered|slotsMoving|SlotsMovedException|Trouble|hindered|setback|startOver",
                 sources("sync", ".*")));
         MADE.addAll(Sentences.passedTo("now", sources("sync", "ShardCopy")));
         MADE.addAll(Sentences.passedTo("Comparison", sources("cli", "RepeatedComparison")));
