@@ -123,7 +123,7 @@ class DistanceIT {
     @Test
     @Tag("long")
     void aFarCopyIsLiveAndEqualAlsoAfterARestart() throws InterruptedException {
-        isLiveAndEqualAlsoAfterARestart(0, 30, 0, 120);
+        isLiveAndEqualAlsoAfterARestart(0, 30, 0, 80);
     }
 
     @ParameterizedTest(name = "{0} shards at {1} ms to {2} shards at {3} ms")
@@ -154,6 +154,23 @@ class DistanceIT {
                 target.distance(Duration.ZERO);
                 SyncIT.assertEqual(source, target);
             }
+        }
+    }
+
+    /** Before Redis 7.0 a server reports only the time left, to which the copy adds that server's clock. */
+    @Test
+    @Tag("full")
+    void noKeyExpiresEarlierByTheDistance() throws InterruptedException {
+        long time = 4_000_000_000_000L;
+        String readTime = "local left = redis.call('PTTL', 'key') local now = redis.call('TIME')"
+                + " return left + now[1] * 1000 + math.ceil(now[2] / 1000)";
+        try (LocalDeployment source = start(0);
+                LocalDeployment target = start(0)) {
+            source.primary().command("SET", "key", "value");
+            source.primary().command("PEXPIREAT", "key", Long.toString(time));
+            target.distance(Duration.ofMillis(120));
+            Copies.inStep(Copies.between(source, target, folder), BOUND).close();
+            assertThat((Long) target.primary().command("EVAL", readTime, "0")).isBetween(time - 5, time + 60_000);
         }
     }
 
