@@ -10,6 +10,7 @@ import static org.junit.jupiter.api.parallel.ExecutionMode.SAME_THREAD;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedisExtension;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.topology.internal.InfoText;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.Charset;
@@ -120,6 +121,25 @@ class LoadInputIT {
         load(target, file("appendonly.aof", bytes.toByteArray())).run();
 
         assertThat(server.command("MGET", "a", "n")).isEqualTo(List.of("a", "2"));
+    }
+
+    @Test
+    void scriptsNeedNoRoundTripEachAndMayFail() throws Exception {
+        int scripts = 5_000;
+        ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+        bytes.write(commands("SELECT 1", "EVAL redis.call('INCR',KEYS[1])error('late') 1 n"));
+        for (int i = 1; i < scripts; i++) {
+            bytes.write(commands("EVAL return(redis.call('INCR',KEYS[1])) 1 n"));
+        }
+        bytes.write(commands("MOVE n 0"));
+        server.command("CONFIG", "RESETSTAT");
+
+        LoadResult result = load(target, file("a.aof", bytes.toByteArray())).run();
+
+        assertThat(server.command("GET", "n")).isEqualTo("" + scripts);
+        assertThat(result.warnings()).anyMatch(text -> text.contains("A script failed") && text.contains("late"));
+        assertThat(new InfoText(String.valueOf(server.command("INFO", "stats"))).number("total_reads_processed", 0))
+                .isLessThan(scripts);
     }
 
     @Test

@@ -8,8 +8,11 @@ import dev.lockstep.sync.internal.outlet.StuckKeys;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.rdb.RdbString;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.topology.internal.ErrorCode;
 import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
@@ -37,6 +40,8 @@ final class SnapshotBatch implements Consumer<Reply> {
     private final StringPairs strings = new StringPairs(STRING_BYTES);
     private int slot;
     private long firstGathered;
+    /** By the number of the command. */
+    private final Map<Integer, Consumer<Reply.Failure>> mayFail = new HashMap<>();
 
     private Runnable whenDone = () -> {};
     private int answered; // confined to the event loop
@@ -71,6 +76,11 @@ final class SnapshotBatch implements Consumer<Reply> {
         endStrings();
         begin(place);
         return bytes();
+    }
+
+    /** Passes an error of the last command on, unless the target has refused to run it. */
+    void mayFail(Consumer<Reply.Failure> failed) {
+        mayFail.put(count - 1, failed);
     }
 
     private void begin(long place) {
@@ -141,8 +151,13 @@ final class SnapshotBatch implements Consumer<Reply> {
     public void accept(Reply reply) {
         if (reply instanceof Reply.Failure failure
                 && !(mayLackKeys && LACKS_KEY.matcher(failure.text()).find())) {
-            to.fail(new TargetNode.Trouble(
-                    to.link().node() + " answered: " + failure.text(), failure, places[answered]));
+            Consumer<Reply.Failure> failed = mayFail.get(answered);
+            if (failed != null && !failure.isPassing() && !failure.is(ErrorCode.NOPERM)) {
+                failed.accept(failure);
+            } else {
+                to.fail(new TargetNode.Trouble(
+                        to.link().node() + " answered: " + failure.text(), failure, places[answered]));
+            }
         }
         if (++answered == count) {
             done = true;

@@ -10,10 +10,12 @@ import dev.lockstep.sync.internal.rdb.CutValue;
 import dev.lockstep.sync.internal.rdb.RdbString;
 import dev.lockstep.sync.internal.rdb.RestorePayload;
 import dev.lockstep.sync.internal.rdb.RestoreStamp;
+import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
 import java.util.ArrayDeque;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Batches and sends a snapshot's keys or a file's commands to one node, and tracks the replies. Confined to one thread. */
@@ -105,6 +107,15 @@ public final class SnapshotWriter {
     public void command(long place, int database, CommandWords words) throws RetryLaterException, InterruptedException {
         primary.take(1);
         gather(place, database, words);
+        flushIfFull();
+    }
+
+    /** As {@link #command}, for a script. Its own errors end nothing, and go to {@code failed} on the event loop. */
+    public void script(long place, int database, CommandWords words, Consumer<Reply.Failure> failed)
+            throws RetryLaterException, InterruptedException {
+        primary.take(1);
+        gather(place, database, words);
+        gathered(place).mayFail(failed);
         flushIfFull();
     }
 

@@ -10,12 +10,16 @@ import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.KeyDiffersException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,10 +38,13 @@ final class FileCommands implements AutoCloseable {
     private final @Nullable Rehearsal rehearsal;
     private final boolean mayLackKeys;
     private final Map<TargetNode, SnapshotWriter> writers = new HashMap<>();
+    private final Consumer<String> leftOut;
+    private final Queue<Reply.Failure> failedScripts = new ConcurrentLinkedQueue<>();
     private long commandOffset;
 
     FileCommands(FilePass.Target target, FilePlanner planner) {
         this.primaries = target.primaries();
+        this.leftOut = target.context().leftOut();
         this.planner = planner;
         this.rehearsal = target.rehearsal();
         this.mayLackKeys = target.mayLackKeys();
@@ -96,6 +103,23 @@ final class FileCommands implements AutoCloseable {
         }
     }
 
+    /** As {@link #forward}. A script that failed after it had written is in the file too, so its failure does not end the load. */
+    void script(Unit unit, int slot, int database, CommandWords words)
+            throws RetryLaterException, InterruptedException {
+        if (rehearsal == null) {
+            writer(slot).script(unit.from(), database, words, failedScripts::add);
+            warnOfFailedScripts();
+        } else {
+            rehearsal.command(slot, database, words);
+        }
+    }
+
+    private void warnOfFailedScripts() {
+        for (Reply.Failure failure = failedScripts.poll(); failure != null; failure = failedScripts.poll()) {
+            leftOut.accept("A script failed at the target: " + failure.text());
+        }
+    }
+
     private SnapshotWriter writer(int slot) {
         return writers.computeIfAbsent(primaries.of(slot), primary -> new SnapshotWriter(primary, mayLackKeys));
     }
@@ -105,6 +129,7 @@ final class FileCommands implements AutoCloseable {
         for (SnapshotWriter writer : writers.values()) {
             writer.end(commandOffset);
         }
+        warnOfFailedScripts();
     }
 
     @Override

@@ -2,7 +2,6 @@ package dev.lockstep.sync.internal.load;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.apply.Rehearsal;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.SearchCommands;
@@ -12,11 +11,8 @@ import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.KeySlot;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -29,7 +25,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Passes on the commands of a file whose effect Lockstep does not know: those of modules, and the scripts that servers before 7.0
@@ -42,7 +37,6 @@ final class ForeignWrites {
     private final CopyContext context;
     private final Selection selection;
     private final FileCommands commands;
-    private final @Nullable Rehearsal rehearsal;
     private final Map<String, byte[]> scripts;
     /** The name and the number of words of commands whose only key is their first argument. */
     private final Set<String> firstArgumentIsKey = new HashSet<>();
@@ -52,7 +46,6 @@ final class ForeignWrites {
         this.primaries = target.primaries();
         this.context = target.context();
         this.selection = target.selection();
-        this.rehearsal = target.rehearsal();
         this.commands = commands;
         this.scripts = scripts;
     }
@@ -71,7 +64,7 @@ final class ForeignWrites {
         if (command == ReplicatedCommand.SCRIPT_LOAD) {
             storeScript(scripts, words.bytes(2));
         } else if (command == ReplicatedCommand.EVAL || command == ReplicatedCommand.EVALSHA) {
-            script(unit.database(index), command == ReplicatedCommand.EVAL ? words : withBody(scripts, words));
+            script(unit, unit.database(index), command == ReplicatedCommand.EVAL ? words : withBody(scripts, words));
         } else if (command != null) {
             return false;
         } else if (selection.hasSourceDatabase(unit.database(index))) {
@@ -168,8 +161,7 @@ final class ForeignWrites {
         return primaries.isSharded() ? slots.iterator().next() : 0;
     }
 
-    /** A script that failed after it had written is in the file too, so its failure does not end the load. */
-    private void script(int database, CommandWords words) throws RetryLaterException, InterruptedException {
+    private void script(Unit unit, int database, CommandWords words) throws RetryLaterException, InterruptedException {
         storeScript(scripts, words.bytes(1));
         int slot = slot(database, words, keysOfScript(words));
         if (slot < 0) {
@@ -181,20 +173,7 @@ final class ForeignWrites {
         context.leftOut()
                 .accept(
                         "The files have scripts, which run again at the target. Expiry times that they set count from now");
-        if (rehearsal != null) {
-            rehearsal.command(slot, selection.databaseAtTarget(database), words);
-        } else {
-            commands.end();
-            ServerConnection node = primaries.of(slot).connection();
-            node.enter(selection.databaseAtTarget(database));
-            if (node.askOrError(words) instanceof Reply.Failure failure) {
-                if (failure.isPassing() || failure.is(ErrorCode.NOPERM)) {
-                    node.accepted(failure, words);
-                }
-                context.leftOut().accept("A script failed at the target: " + failure.text());
-            }
-            node.leave(selection.databaseAtTarget(database));
-        }
+        commands.script(unit, slot, selection.databaseAtTarget(database), words);
     }
 
     /** Turns EVALSHA into EVAL, since the script's body may have gone to another node of the target. */
