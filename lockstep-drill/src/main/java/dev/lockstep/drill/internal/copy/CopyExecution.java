@@ -187,6 +187,8 @@ public final class CopyExecution implements AutoCloseable {
                 listener.onFault(now(), strike.fault().what());
                 struck.add(striker.strike(strike));
             }
+            // A copier that has lost a connection in the last fault still shows the phase that it had.
+            waiter.holdsWithin(() -> copier.state().trouble().isEmpty(), LIVE_BOUND);
             awaitLive();
         } catch (IllegalStateException e) {
             problems.add(String.valueOf(e.getMessage()));
