@@ -7,6 +7,7 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.ServerVersion;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -53,8 +54,10 @@ public final class WriteCounts {
      * @param calls by command; empty if the server does not show them
      * @param changes since the last save; negative if the server does not show them
      * @param saves how many saves have begun, as far as the server shows it
+     * @param countsExec whether a transaction with an INFO counts as a change, as in Redis 6.0. The copy sends such transactions
      */
-    record Reading(Map<String, Long> calls, long changes, long savedAt, long saves, boolean saving) {
+    record Reading(
+            Map<String, Long> calls, long changes, long savedAt, long saves, boolean saving, boolean countsExec) {
 
         static Reading of(List<Reply> answers) {
             InfoText info = answers.get(0).info();
@@ -64,13 +67,19 @@ public final class WriteCounts {
                     number(info, "rdb_changes_since_last_save", -1),
                     number(info, "rdb_last_save_time", 0),
                     number(info, "rdb_saves", calls.getOrDefault("save", 0L) + calls.getOrDefault("bgsave", 0L)),
-                    number(info, "rdb_bgsave_in_progress", 0) != 0);
+                    number(info, "rdb_bgsave_in_progress", 0) != 0,
+                    ServerVersion.of(info).isRedisBefore(6, 2));
         }
 
         /** A service may show a word instead. */
         private static long number(InfoText info, String name, long otherwise) {
             String value = info.field(name);
             return value != null && value.matches("\\d{1,18}") ? Long.parseLong(value) : otherwise;
+        }
+
+        /** The calls that may count as a change, and change no value. PFCOUNT only reads, but keeps its sum in the value. */
+        long harmlessCalls() {
+            return calls("pfcount") + (countsExec ? calls("exec") : 0);
         }
 
         long calls(String command) {
@@ -89,6 +98,9 @@ public final class WriteCounts {
 
     private Reading last;
     private boolean lastHadCalls;
+    /** The harmless calls of the last reading whose changes may show only in the next one. */
+    private long lastHarmless;
+
     private Trust trust = Trust.UNPROVEN;
 
     WriteCounts(Reading first) {
@@ -131,19 +143,20 @@ public final class WriteCounts {
         boolean called = !allCounted || !commands.isEmpty();
         boolean onlyPolls = commands.stream().allMatch(WriteCounts::isPoll);
         long changes = changesBetween(before, now);
+        long harmless = now.harmlessCalls() - before.harmlessCalls();
         boolean written;
         if (changes < 0) {
             written = called || lastHadCalls;
         } else if (changes > 0) {
             trust = Trust.PROVEN;
-            // PFCOUNT only reads, but keeps its sum in the value.
-            written = called || lastHadCalls || changes > now.calls("pfcount") - before.calls("pfcount");
+            written = called || lastHadCalls || changes > harmless + lastHarmless;
         } else {
             trust = trust == Trust.UNPROVEN && !onlyPolls ? Trust.DOUBTED : trust;
             written = called && trust == Trust.DOUBTED;
         }
         last = now;
         lastHadCalls = called && !written;
+        lastHarmless = Math.max(0, harmless - Math.max(0, changes));
         return new Verdict(written, commands);
     }
 

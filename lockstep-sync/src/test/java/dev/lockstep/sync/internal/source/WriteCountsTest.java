@@ -20,13 +20,14 @@ class WriteCountsTest {
             words.put(word.split("=", -1)[0], Long.valueOf(word.split("=", -1)[1]));
         }
         Map<String, Long> calls = new HashMap<>(words);
-        calls.keySet().removeAll(List.of("changes", "saved", "saves", "saving"));
+        calls.keySet().removeAll(List.of("changes", "saved", "saves", "saving", "old"));
         return new Reading(
                 words.containsKey("hidden") ? Map.of() : calls,
                 words.getOrDefault("changes", -1L),
                 words.getOrDefault("saved", 0L),
                 words.getOrDefault("saves", 0L),
-                words.containsKey("saving"));
+                words.containsKey("saving"),
+                words.containsKey("old"));
     }
 
     /** Each letter is the verdict on the time between two readings: W for a write. */
@@ -37,6 +38,9 @@ class WriteCountsTest {
             a write that changes nothing | changes=0; set=1 changes=1; set=2 changes=1                                | W-
             a change by no known command | changes=0; changes=1                                                       | W
             the sum that PFCOUNT keeps   | changes=0; pfcount=1 changes=1; pfcount=2 changes=3                        | -W
+            a transaction of Redis 6.0   | old=1 changes=0; old=1 exec=1 changes=1; old=1 exec=2 set=1 changes=2      | -W
+            the same, within a reading   | old=1 changes=0; old=1 exec=1 changes=0; old=1 exec=1 changes=1; old=1 exec=1 changes=2 | --W
+            one of a later release       | changes=0; exec=1 changes=1                                                | W
             a write within a reading     | changes=0; lpop=1 changes=0; lpop=1 pfcount=1 changes=1                    | -W
             changes that are a constant  | changes=7; set=1 changes=7; set=1 lpop=1 changes=7; set=1 lpop=1 changes=7 | WW-
             hidden changes               | get=1; lpop=1; lpop=1                                                      | W-
