@@ -146,6 +146,20 @@ class KeywiseLoadIT {
     }
 
     @Test
+    void aChangedKeyIsWrittenOnlyInItsOwnDatabase() throws InterruptedException {
+        try (LocalDeployment source = withoutPsync().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            run(source, "SET a 0", "SELECT 1", "SET b 1", "SELECT 2", "SET c 2");
+            try (Sync sync = Copies.inStep(between(source, target), BOUND)) {
+                long unlinks = target.primary().calls("unlink");
+                run(source, "SET a 1", "SELECT 1", "SET new 1", "DEL b");
+                assertEqual(sync, source, target, 3);
+                assertThat(target.primary().calls("unlink") - unlinks).isOne();
+            }
+        }
+    }
+
+    @Test
     void aUserWithoutXinfoStillGetsEveryChange() throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {

@@ -85,11 +85,13 @@ public final class ValueWriter {
     private void send(Map<Integer, List<Write>> byDatabase) throws RetryLaterException, InterruptedException {
         // Only a single node has several databases. If it refuses one, no key may follow.
         ServerConnection single = target.of(0).connection();
-        for (Map.Entry<Integer, List<Write>> each : byDatabase.entrySet()) {
-            single.enter(each.getKey());
+        int selected = 0;
+        for (Map.Entry<Integer, List<Write>> each : byDatabase.entrySet()) { // database 0 comes first
+            selected = each.getKey();
+            single.enter(selected);
             sendSelected(each.getValue());
-            single.leave(each.getKey());
         }
+        single.leave(selected);
     }
 
     private void sendSelected(List<Write> writes) throws RetryLaterException, InterruptedException {

@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Predicate;
 
 /** Makes single keys of the target equal to the source's, as fast as the user allows. Confined to one thread. */
 final class KeyCopier {
@@ -92,6 +93,12 @@ final class KeyCopier {
      */
     Outcome copy(List<DatabaseKey> wanted, boolean marked, Large large)
             throws RetryLaterException, InterruptedException {
+        return copy(wanted, marked, large, key -> false);
+    }
+
+    /** @param onlyIfWritten whether the target can have this key only if this object has written it */
+    Outcome copy(List<DatabaseKey> wanted, boolean marked, Large large, Predicate<DatabaseKey> onlyIfWritten)
+            throws RetryLaterException, InterruptedException {
         Outcome outcome = new Outcome(new ArrayList<>(), new ArrayList<>(), new LinkedHashMap<>(), new ArrayList<>());
         pace.keys(wanted.size());
         long[] reported = reader.sizes(wanted);
@@ -134,6 +141,10 @@ final class KeyCopier {
             ReadTimes times = large == Large.MEASURE ? new ReadTimes() : null;
             try {
                 List<Value> values = reader.read(batch, summaries, times, outcome.unread());
+                // Neither side has these. Tracking names no database, so that is usual in all databases but one.
+                values.removeIf(value -> value.payload() == null
+                        && digests.last(value.key()) == Digests.Last.NOTHING
+                        && onlyIfWritten.test(value.key()));
                 Set<DatabaseKey> differing = put(values, marked, outcome);
                 if (times != null) {
                     outcome.work().addAll(work(values, times, sum, differing));

@@ -22,9 +22,9 @@ import org.jspecify.annotations.Nullable;
 /** One session of a copy key by key: from connecting to both sides to the next failure. Confined to one thread. */
 final class KeywiseSession implements AutoCloseable {
 
-    /* Each turn copies some marked keys and takes one step of the round, if there is one, so neither starves the other. The session
-     * opens the feeds and reads the command counts before the first round. So if that round's scan misses a key, a client wrote the
-     * key later, and a feed or a count reveals it. */
+    /* Each turn copies some marked keys and then gives the round, if there is one, as much time, so neither starves the other. The
+     * session opens the feeds and reads the command counts before the first round. So if that round's scan misses a key, a client
+     * wrote the key later, and a feed or a count reveals it. */
 
     private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
     private static final long IDLE_MILLIS = 20;
@@ -63,6 +63,9 @@ final class KeywiseSession implements AutoCloseable {
     private boolean roundAudits;
     private long roundBeganAt;
     private long lastRoundBeganAt;
+    /** The latest mark when the first whole round after the latest gap or flush ended. */
+    private long lastMarkOfRound;
+
     private long steppedAt;
     private long polledAt;
     private boolean foundUnreportedChange;
@@ -148,7 +151,8 @@ final class KeywiseSession implements AutoCloseable {
         BiPredicate<DatabaseKey, Long> roundMayRead = urgent ? (key, bytes) -> true : markedKeys.allowance();
         List<DatabaseKey> rested =
                 round == null || (urgent && isAuditOnly()) ? List.of() : round.takeRested(roundMayRead);
-        int marked = markedKeys.copy(pace.batch(), urgent);
+        int marked = markedKeys.copy(
+                pace.batch(), urgent, plan.hasCompleted(plan.afterGapOrFlush()) ? lastMarkOfRound : Long.MAX_VALUE);
         // At a distance the rest of the turn would add many round trips to a downtime that has just begun.
         urgent = inStepRequests.isUrgent();
         if (!urgent) {
@@ -157,7 +161,11 @@ final class KeywiseSession implements AutoCloseable {
         if (!rested.isEmpty()) {
             follow(urgent ? copier.copy(rested, false, KeyCopier.Large.READ) : markedKeys.copyAndPay(rested, false));
         }
+        long until = context.now() + (context.now() - began);
         boolean stepped = advanceRound(urgent);
+        while (stepped && round != null && context.now() - until < 0) {
+            stepped = advanceRound(urgent);
+        }
         report();
         inStepRequests.complete();
         boolean full = marked >= pace.batch();
@@ -278,7 +286,9 @@ final class KeywiseSession implements AutoCloseable {
     private void endRound(boolean metAllKeys) throws RetryLaterException, InterruptedException {
         round = null;
         lastRoundBeganAt = roundBeganAt;
+        boolean hadCompleted = plan.hasCompleted(plan.afterGapOrFlush());
         plan.end(metAllKeys, context.now());
+        lastMarkOfRound = hadCompleted ? lastMarkOfRound : marks.latest();
         if (metAllKeys && roundAudits && coverage.canAuditFeeds()) {
             coverage.trustFeeds();
         }

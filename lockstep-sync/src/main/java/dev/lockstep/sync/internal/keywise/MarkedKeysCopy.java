@@ -42,8 +42,10 @@ final class MarkedKeysCopy {
      * Returns how many marks it took.
      *
      * @param urgent whether large keys are read without a rest
+     * @param lastMarkOfRound up to this number a mark may be of a key that the target had before the session, and that a client deleted
+     *     before a round could read it. Of later marks, the target has only the keys that the session wrote.
      */
-    int copy(int most, boolean urgent) throws RetryLaterException, InterruptedException {
+    int copy(int most, boolean urgent, long lastMarkOfRound) throws RetryLaterException, InterruptedException {
         List<Mark> taken = marks.take(most);
         List<Mark> rested = urgent ? marks.takeRested(most, (key, bytes) -> true) : List.of();
         if (taken.stream().anyMatch(mark -> mark.key().database() == Marks.ANY_DATABASE)) {
@@ -56,7 +58,11 @@ final class MarkedKeysCopy {
                         .toList()));
         rested.forEach(mark -> keys.merge(mark.key(), mark, Mark::and));
         keys.replaceAll((key, mark) -> mark.confirmed());
-        Outcome outcome = copier.copy(inOrder(keys), true, urgent ? Large.READ : Large.REST);
+        Outcome outcome = copier.copy(
+                inOrder(keys),
+                true,
+                urgent ? Large.READ : Large.REST,
+                key -> markOf(key, keys).number() > lastMarkOfRound);
         outcome.unread().forEach(key -> marks.postpone(key, keys.get(key)));
         outcome.resting().forEach((key, bytes) -> marks.rest(markOf(key, keys), bytes));
         marks.finish();
