@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** The proof of a short cut-over. Called as a plain {@link Proof}, it compares everything. */
@@ -15,7 +16,18 @@ record LiveProof(VerifySettings settings, Consumer<VerifyResult> results) implem
 
     @Override
     public boolean holds() throws InterruptedException {
-        VerifyResult result = VerifyRun.compare(settings);
+        return holds(settings);
+    }
+
+    @Override
+    public boolean holds(Consumer<String> steps, LongSupplier clock) throws InterruptedException {
+        ProgressLines progress = new ProgressLines(steps, clock);
+        progress.begin();
+        return holds(settings.alsoTelling(progress));
+    }
+
+    private boolean holds(VerifySettings chosen) throws InterruptedException {
+        VerifyResult result = VerifyRun.compare(chosen);
         results.accept(result);
         return result.verdict() == VerifyResult.Verdict.EQUAL;
     }

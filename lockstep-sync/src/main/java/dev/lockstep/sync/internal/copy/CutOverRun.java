@@ -320,7 +320,10 @@ final class CutOverRun implements AutoCloseable {
     }
 
     private boolean holds() throws InterruptedException {
-        return comparison == null ? proof.holds() : comparison.holds();
+        if (comparison != null) {
+            return comparison.holds();
+        }
+        return proof instanceof EarlyProof early ? early.holds(steps, context::now) : proof.holds();
     }
 
     private void report() {

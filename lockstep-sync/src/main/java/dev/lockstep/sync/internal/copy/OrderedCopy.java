@@ -5,6 +5,7 @@ import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.OrderedCutOver;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.outlet.EarlyProof;
 import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.TopologyException;
 import java.util.Objects;
@@ -24,9 +25,9 @@ record OrderedCopy(RunningCopy copy, Function<Consumer<VerifyResult>, Proof> pro
     public OrderedCutOver cutOver(Order.Terms terms, CutOverListener listener) throws InterruptedException {
         AtomicReference<@Nullable VerifyResult> found = new AtomicReference<>();
         Proof live = proofs.apply(found::set);
+        Proof late = () -> ((EarlyProof) live).holds(listener::step, copy.context()::now);
         try {
-            // Wrapped in a lambda, the proof is no longer live: it compares every key at the end.
-            CutOver end = copy.cutOverByOrder(terms, terms.comparesPaused() ? () -> live.holds() : live, listener);
+            CutOver end = copy.cutOverByOrder(terms, terms.comparesPaused() ? late : live, listener);
             return new OrderedCutOver(copy.source().deployment().toString(), end, Objects.requireNonNull(found.get()));
         } catch (TopologyException e) {
             throw new SyncException(

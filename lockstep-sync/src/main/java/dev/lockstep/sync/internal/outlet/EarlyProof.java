@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.server.ServerAccess;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** A proof of equality that does most of its work before a cut-over pauses the source's writes. */
@@ -15,6 +16,14 @@ public interface EarlyProof {
      */
     @Nullable
     Comparison begin(TouchedKeys touched, ServerAccess target, Consumer<String> steps) throws InterruptedException;
+
+    /**
+     * Compares every key, once the writes have ended.
+     *
+     * @param steps receives a line for the user every few seconds
+     * @param clock monotonic nanoseconds
+     */
+    boolean holds(Consumer<String> steps, LongSupplier clock) throws InterruptedException;
 
     /** One attempt. The caller calls its methods in their order, on one thread. */
     interface Comparison extends AutoCloseable {
