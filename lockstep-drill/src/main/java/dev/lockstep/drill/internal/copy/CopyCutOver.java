@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 /** The end of a copy drill: orders a cut-over while the writer goes on, and does what docs/migrate.md asks of an operator. */
 final class CopyCutOver {
 
-    private static final Duration BOUND = Duration.ofMinutes(3);
+    private static final Duration BOUND = Duration.ofMinutes(5);
     private static final Duration ENDS_WITHIN = Duration.ofMinutes(1);
     /** Far longer than the drill needs to close its writer. It then ends the pause itself. */
     private static final Duration HOLD = Duration.ofMinutes(5);
