@@ -120,15 +120,31 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     @Override
     public void keepUp() throws InterruptedException {
         targetChanges.keepOpen();
+        compare(now() - largeRestUntil < 0 ? takeSmall() : takeMarked(), round -> {});
+    }
+
+    /** As {@link #takeMarked}, but the large keys keep their marks. */
+    private Set<DatabaseKey> takeSmall() throws InterruptedException {
         Set<DatabaseKey> keys = takeMarked();
-        if (now() - largeRestUntil < 0) {
-            for (DatabaseKey key : large) {
-                if (keys.remove(key)) {
-                    markAgain(key.database(), key.bytes());
-                }
+        for (DatabaseKey key : large) {
+            if (keys.remove(key)) {
+                markAgain(key.database(), key.bytes());
             }
         }
-        compare(keys, round -> {});
+        return keys;
+    }
+
+    /** Many small keys change while a large one is read. Rounds without the large ones leave few of them for the next whole round. */
+    private void narrowSmall() throws InterruptedException {
+        int before = Integer.MAX_VALUE;
+        while (!large.isEmpty() && marks.lostTrack() == null) {
+            Set<DatabaseKey> keys = takeSmall();
+            compare(keys, progress::onRound);
+            if (keys.size() >= before - before / 4) {
+                return;
+            }
+            before = keys.size();
+        }
     }
 
     private void postpone(int database, List<byte[]> keys) {
@@ -141,19 +157,25 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     @Override
     public boolean narrow(boolean pauses) throws InterruptedException {
         Narrowing narrowing = new Narrowing();
+        narrowSmall();
         while (marks.lostTrack() == null) {
             long begun = now();
             targetChanges.awaitAll();
             long reportedBefore = reported.get();
             Round round = compare(takeMarked(), progress::onRound);
             long took = now() - begun;
-            Narrowing.Next next =
-                    marks.hasOverflowed() ? Narrowing.Next.GIVE_UP : narrowing.after(took, run.distance());
+            long changes = reported.get() - reportedBefore;
+            Narrowing.Next next = marks.hasOverflowed()
+                    ? Narrowing.Next.GIVE_UP
+                    : narrowing.after(took, run.distance(), round.isMostlyLargeKeys());
+            if (next != Narrowing.Next.GIVE_UP) {
+                narrowSmall();
+            }
             if (next == Narrowing.Next.PAUSE) {
                 break;
             }
             if (next == Narrowing.Next.GIVE_UP) {
-                if (isDifferent(round, reported.get() - reportedBefore)) {
+                if (isDifferent(round, changes)) {
                     return false;
                 }
                 if (pauses || marks.hasOverflowed()) {

@@ -31,14 +31,17 @@ final class Narrowing {
     private long shortest = Long.MAX_VALUE;
     private int withoutProgress;
 
-    /** @param distance of the farther side, as it is known by now */
-    Next after(long roundNanos, Distance distance) {
+    /**
+     * @param distance of the farther side, as it is known by now
+     * @param mostlyLargeKeys whether those took most of the round. Reading them again would only burden the servers.
+     */
+    Next after(long roundNanos, Distance distance, boolean mostlyLargeKeys) {
         longest = LONGEST.plusMillis(MOST_ROUND_TRIPS * distance.millis());
         Duration shortEnough = SHORT.plusMillis(FEWEST_ROUND_TRIPS * distance.millis());
         boolean progress = roundNanos < shortest - shortest / 10;
         withoutProgress = progress ? 0 : withoutProgress + 1;
         shortest = Math.min(shortest, roundNanos);
-        if (roundNanos <= shortEnough.toNanos()) {
+        if (roundNanos <= (mostlyLargeKeys ? longest : shortEnough).toNanos()) {
             return Next.PAUSE;
         }
         if (withoutProgress < WITHOUT_PROGRESS) {

@@ -38,6 +38,15 @@ class NarrowingTest {
     }
 
     @Test
+    void readsLargeKeysNoMoreOftenThanItMust() {
+        Narrowing narrowing = new Narrowing();
+        assertThat(narrowing.after(Duration.ofSeconds(3).toNanos(), Distance.NONE, true))
+                .isEqualTo(Narrowing.Next.ANOTHER_ROUND);
+        assertThat(narrowing.after(Duration.ofSeconds(1).toNanos(), Distance.NONE, true))
+                .isEqualTo(Narrowing.Next.PAUSE);
+    }
+
+    @Test
     void namesTheKeysThatTakeTheTime() {
         Round round = new Round(2);
         add(round, "session", "string", 100, 100);
@@ -73,7 +82,7 @@ class NarrowingTest {
         Narrowing.Next next = Narrowing.Next.ANOTHER_ROUND;
         for (String round : millis.split(" ", -1)) {
             assertThat(next).isEqualTo(Narrowing.Next.ANOTHER_ROUND);
-            next = narrowing.after(Duration.ofMillis(Long.parseLong(round)).toNanos(), distance);
+            next = narrowing.after(Duration.ofMillis(Long.parseLong(round)).toNanos(), distance, false);
         }
         return next;
     }
