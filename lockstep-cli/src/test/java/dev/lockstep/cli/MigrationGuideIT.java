@@ -72,6 +72,17 @@ class MigrationGuideIT {
                 .start();
     }
 
+    /** The URI of the user that docs/permissions.md gives the source (0) or the target (1). */
+    private static String asMover(LocalDeployment servers, int side) throws IOException {
+        String[] user = Files.readAllLines(Path.of("../docs/permissions.md")).stream()
+                .filter(line -> line.startsWith("ACL SETUSER mover "))
+                .toList()
+                .get(side)
+                .split(" ", -1);
+        servers.primaries().forEach(node -> node.command(user));
+        return servers.uri().replace("://", "://mover:password@");
+    }
+
     /** With other addresses, and nothing else changed. */
     private String[] words(String command, String from, String to) {
         String[] words = command.split(" ", -1);
@@ -99,8 +110,8 @@ class MigrationGuideIT {
                         .refuse(Stream.concat(PSYNC.stream(), service.refused.stream())
                                 .toArray(String[]::new))
                         .start(old.primary(0))) {
-            String from = own ? old.uri() : endpoint.uri();
-            String to = fresh.uri();
+            String from = own ? asMover(old, 0) : endpoint.uri();
+            String to = asMover(fresh, 1);
             // All keys have the hash tag of slot 0.
             old.primary(0)
                     .command(
@@ -131,7 +142,7 @@ class MigrationGuideIT {
 
             old.primaries().forEach(node -> node.command("CLIENT", "UNPAUSE"));
             try (Running back =
-                    new Running(words(commandsUnder("Keep a way back").get(0), to, from))) {
+                    new Running(words(commandsUnder("Keep a way back").get(0), fresh.uri(), own ? old.uri() : from))) {
                 await().atMost(BOUND)
                         .untilAsserted(() -> assertThat(old.primary(0).command("GET", "{1bz}later"))
                                 .as(back.toString())

@@ -177,6 +177,41 @@ class CutOverOrderIT {
         }
     }
 
+    @Test
+    @Tag("long")
+    void aMissingRightIsFoundBeforeThePauseAndTheCopyOutlivesALateFailure() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            Copies.fill(source, "key:", 10, 10);
+            try (Sync sync = Copies.inStep(Copies.slow(source, target, spool), BOUND)) {
+                sync.acceptOrders(Verify.between(at(source), at(target)), new CutOverListener() {
+                    @Override
+                    public void step(String line) {
+                        logOfSync.add(line);
+                        if (line.contains("holds all") && target.primary().command("GET", "key:1") != null) {
+                            // Only the hand-over reads it, after the copier has stopped.
+                            target.primary().command("HDEL", OwnKeys.UNNAMED.checkpoints(0), "1:sign:record");
+                        }
+                    }
+                });
+                CutOverOrder order = CutOverOrder.to(at(target));
+                target.primary().command("ACL", "SETUSER", "default", "-command");
+                assertThatThrownBy(order.comparePaused(true)::give).hasMessageContaining("may not call COMMAND INFO");
+                assertThat(logOfSync).noneMatch(line -> line.contains("Pausing"));
+
+                target.primary().command("ACL", "SETUSER", "default", "+command");
+                assertThatThrownBy(order::give)
+                        .hasMessageContaining("The target was emptied")
+                        .hasMessageEndingWith("Sync keeps running");
+                source.primary().command("DEL", "key:1");
+                await().atMost(BOUND).until(() -> target.primary().command("GET", "key:1") == null);
+                assertThat(order.give().cutOver().done()).isTrue();
+                assertThat(sync.progress().lanes())
+                        .allMatch(shard -> shard.trouble().isEmpty());
+            }
+        }
+    }
+
     private static CutOverListener atFirstLine(Runnable action) {
         AtomicBoolean first = new AtomicBoolean(true);
         return new CutOverListener() {

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -63,6 +64,44 @@ class SharedPauseIT {
                     .filteredOn(line -> line.contains("left to run out"))
                     .hasSize(2);
             assertThat(second.cutOver(HOLD, () -> true, steps::add).done()).isTrue();
+        }
+    }
+
+    @Test
+    void aPauseThatOnlyAProxyHasConfirmedDoesNotCount() throws Exception {
+        try (LocalDeployment source = source();
+                LocalDeployment target = LocalRedis.standalone().start();
+                Between proxy = new Between(
+                        source.primary().port(),
+                        () -> Between.exchange(
+                                "*4\r\n$6\r\nCLIENT\r\n$5\r\nPAUSE\r\n$5\r\n10000\r\n$5\r\nWRITE",
+                                "*2\r\n$6\r\nSELECT\r\n$1\r\n0"),
+                        () -> Between.AS_IT_IS);
+                Sync sync = Copies.inStep(
+                        Sync.from(Deployment.parse(Copies.slow("redis://127.0.0.1:" + proxy.port())))
+                                .to(Deployment.parse(Copies.slow(target.uri())))
+                                .spool(spool),
+                        BOUND)) {
+            assertThatThrownBy(() -> sync.cutOver(Duration.ZERO, () -> true, line -> {}))
+                    .hasMessageContaining("takes writes although");
+        }
+    }
+
+    @Test
+    void aSecondPrimaryOfASentinelGroupCallsTheCutOverOff() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.sentinel()
+                        .replicas(1)
+                        .downAfter(Duration.ofSeconds(30))
+                        .start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            source.primary().command("SET", "a:1", "1");
+            LocalServer replica = source.replicas().get(0);
+            try (Sync sync = Copies.inStep(Copies.slow(source, target, spool).way(Way.KEY_BY_KEY), BOUND)) {
+                // The first step of a failover, of which the paused primary learns nothing.
+                Proof promoting = () -> replica.command("REPLICAOF", "NO", "ONE") != null;
+                assertThatThrownBy(() -> sync.cutOver(HOLD, promoting, line -> {}))
+                        .hasMessageContaining("The source is failing over");
+            }
         }
     }
 

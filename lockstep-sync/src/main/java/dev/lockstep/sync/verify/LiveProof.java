@@ -7,6 +7,7 @@ import dev.lockstep.sync.internal.outlet.TouchedKeys;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.Deployment;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -24,6 +25,16 @@ record LiveProof(VerifySettings settings, Consumer<VerifyResult> results) implem
         ProgressLines progress = new ProgressLines(steps, clock);
         progress.begin();
         return holds(settings.alsoTelling(progress));
+    }
+
+    @Override
+    public Deployment sourceLogin() {
+        return settings.source();
+    }
+
+    @Override
+    public Deployment targetLogin() {
+        return settings.target();
     }
 
     private boolean holds(VerifySettings chosen) throws InterruptedException {

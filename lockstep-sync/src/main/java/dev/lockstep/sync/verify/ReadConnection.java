@@ -1,10 +1,12 @@
 package dev.lockstep.sync.verify;
 
+import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.server.NoTouch;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.ServerVersion;
 import io.lettuce.core.RedisClient;
@@ -111,7 +113,11 @@ final class ReadConnection implements AutoCloseable {
         for (ReadCommand asked : List.of(server, commands)) {
             if (asked.refusal() != null) {
                 close();
-                throw new RedisException(address + " refuses " + asked.commandName() + ": " + asked.refusal());
+                String why = address + " refuses " + asked.commandName() + ": " + asked.refusal();
+                throw ErrorCode.of(asked.refusal())
+                                == ErrorCode.NOPERM // waiting does not help, and writes may be paused
+                        ? new SyncException(why + ". Grant what the user reader has in docs/permissions.md")
+                        : new RedisException(why);
             }
         }
         InfoText fields = new InfoText(info.toString());

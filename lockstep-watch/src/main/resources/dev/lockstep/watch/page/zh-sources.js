@@ -473,6 +473,8 @@ source shard {} has no primary that answers
     源端分片 {1} 没有能响应的主节点
 {} did not get the renewal of its pause in time
     {1} 没有及时收到延长暂停的请求
+{} takes writes although it has confirmed the pause
+    {1} 确认了暂停，却仍在接受写入
 another client has ended the pause of {}
     另一个客户端解除了 {1} 的暂停
 {} is no longer a primary

@@ -43,6 +43,8 @@ final class CutOverRun implements AutoCloseable {
     /** Is started only if nothing pauses the writes. */
     private final WriteWatch watch;
 
+    private final SentinelFailover failover;
+
     private int comparisons;
     private EarlyProof.@Nullable Comparison comparison;
 
@@ -57,7 +59,6 @@ final class CutOverRun implements AutoCloseable {
 
     private List<PausedAt> positions = List.of();
     private long setbacksBefore;
-    private boolean endedCopy;
 
     /** Says what the target lacks, as text for the user; null if it has everything. */
     private Supplier<@Nullable String> lacking = () -> null;
@@ -85,12 +86,14 @@ final class CutOverRun implements AutoCloseable {
         this.handOver = handOver;
         this.watch = new WriteWatch(copy.source(), context::now);
         this.atStop = watch.seen();
+        this.failover = new SentinelFailover(copy.source());
     }
 
     CutOver run(Duration hold) throws InterruptedException {
         copy.awaitInStep(steps);
         new CutOverChecks(copy.source(), context.target(), context.options()).require(pause.pauses());
-        try (watch) {
+        try (watch;
+                failover) {
             if (stop == WriteStop.ASK) {
                 startWatch();
                 stopWait = new StopWait(watch, context, steps, stopTheWriters);
@@ -119,11 +122,6 @@ final class CutOverRun implements AutoCloseable {
                 }
             }
         }
-    }
-
-    /** Whether the copier was closed. It stays closed, even if the cut-over has failed afterwards. */
-    boolean hasEndedCopy() {
-        return endedCopy;
     }
 
     private Step compareEarly() throws InterruptedException {
@@ -185,10 +183,12 @@ final class CutOverRun implements AutoCloseable {
             pause.connect();
         }
         handOver.connect();
+        failover.connect();
     }
 
     private Step pause() throws InterruptedException {
         connect(); // a server may have closed a connection during an early comparison
+        failover.requireNone();
         steps.accept(
                 pause.pauses()
                         ? "Pausing writes at all primaries of the source ..."
@@ -340,8 +340,8 @@ final class CutOverRun implements AutoCloseable {
         if (stopWait != null && (!stopWait.confirm(atStop) || isHindered() || lostTrack() != null)) {
             return Step.AWAIT_STOP;
         }
-        endedCopy = true;
-        copier.close();
+        failover.requireNone();
+        copy.stopCopier();
         copier.throwFailure();
         if (stop != WriteStop.ASK) {
             pause.checkNow();
@@ -352,6 +352,7 @@ final class CutOverRun implements AutoCloseable {
     private CutOver handOver(Duration hold) throws InterruptedException {
         handOver.removeRecords(
                 positions.stream().map(at -> copier.numberOf(at.shard())).toList(), proof, pause::check);
+        failover.requireNone();
         if (stop == WriteStop.ASK) {
             return endInQuiet();
         }

@@ -45,6 +45,7 @@ final class HandOver implements AutoCloseable {
 
     private @Nullable TargetNodes connected;
     private boolean recordsMayBeGone;
+    private boolean markStays;
 
     /** Whether the records are gone, and nobody has tried to remove the other own keys yet. */
     private boolean keysLeft;
@@ -59,6 +60,10 @@ final class HandOver implements AutoCloseable {
     @FunctionalInterface
     private interface Step {
         void run(TargetNodes primaries) throws RetryLaterException, InterruptedException;
+    }
+
+    boolean isOrdered() {
+        return markedSource != null;
     }
 
     /** Connects now, so that the pause need not wait for it. */
@@ -135,13 +140,19 @@ final class HandOver implements AutoCloseable {
             withRetries(ATTEMPTS, primaries -> primaries.records().ask(left.removing()));
         } catch (RetryLaterException | RuntimeException | InterruptedException e) {
             interrupted |= e instanceof InterruptedException;
-            LOG.warn(
-                    "The cut-over has failed, but the target may have its mark. Start sync again with --overwrite-cut-over {}",
-                    left.time());
+            markStays = true;
         }
         if (interrupted) {
             Thread.currentThread().interrupt();
         }
+    }
+
+    /** What the user has to do if the copy has ended with a failed cut-over. */
+    String howToGoOn() {
+        return mark != null && markStays
+                ? "The target may still have the cut-over's mark, so start sync again with --overwrite-cut-over "
+                        + mark.time()
+                : "Start sync again";
     }
 
     private SyncException notRemoved(RetryLaterException why) {

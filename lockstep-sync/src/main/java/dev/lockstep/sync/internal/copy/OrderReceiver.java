@@ -208,7 +208,8 @@ final class OrderReceiver implements AutoCloseable {
     }
 
     private String whyFailed(Exception failure) {
-        if (calledOff != null) {
+        if (calledOff != null
+                && (failure instanceof InterruptedException || failure.getCause() instanceof InterruptedException)) {
             return "The cut-over is called off, because " + calledOff + ". The application may write to the source";
         }
         if (!(failure instanceof SyncException)) {
@@ -222,7 +223,7 @@ final class OrderReceiver implements AutoCloseable {
             copy.throwFailure();
             return isClosing ? "Start sync again to continue the copy" : "Sync keeps running";
         } catch (SyncException e) {
-            return "Sync has ended; its output says why";
+            return "Sync has ended. " + e.getMessage();
         }
     }
 

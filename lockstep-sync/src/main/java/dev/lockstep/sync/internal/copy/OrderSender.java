@@ -201,7 +201,7 @@ public final class OrderSender implements AutoCloseable {
         if (age.compareTo(then.held()) >= 0) {
             return report.withFailure("The cut-over was done " + age.toSeconds() + " s ago, but this command learns of"
                     + " it only now, and the source's pause has ended. Do not switch the application unless verify"
-                    + " finds both sides equal. Else start sync again, which makes a full copy");
+                    + " finds both sides equal. Else start sync again, which says how to go on");
         }
         CutOver now =
                 new CutOver(then.done(), then.paused().plus(age), then.held().minus(age));

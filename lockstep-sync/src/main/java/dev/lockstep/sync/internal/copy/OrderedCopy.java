@@ -27,7 +27,7 @@ record OrderedCopy(RunningCopy copy, Function<Consumer<VerifyResult>, Proof> pro
         Proof live = proofs.apply(found::set);
         Proof late = () -> ((EarlyProof) live).holds(listener::step, copy.context()::now);
         try {
-            CutOver end = copy.cutOverByOrder(terms, terms.comparesPaused() ? late : live, listener);
+            CutOver end = copy.cutOverByOrder(terms, (EarlyProof) live, terms.comparesPaused() ? late : live, listener);
             return new OrderedCutOver(copy.source().deployment().toString(), end, Objects.requireNonNull(found.get()));
         } catch (TopologyException e) {
             throw new SyncException(

@@ -41,10 +41,14 @@ final class OtherPauses {
     }
 
     /** A pause of writes also blocks PFCOUNT, which changes nothing if its key is missing. */
+    static CommandWords harmlessWrite(int slot) {
+        return CommandWords.of("PFCOUNT", OwnKeys.UNNAMED.checkpoints(slot) + ":none");
+    }
+
     private static boolean takesWrites(ServerAccess source, ServerConnection primary, int slot)
             throws InterruptedException {
         try (ServerConnection probe = source.probe(primary.node(), BLOCKED_AFTER)) {
-            return probe.askOrError("PFCOUNT", OwnKeys.UNNAMED.checkpoints(slot) + ":none") instanceof Reply.Count;
+            return probe.askOrError(harmlessWrite(slot)) instanceof Reply.Count;
         } catch (RetryLaterException e) {
             return false;
         }

@@ -12,7 +12,10 @@ import dev.lockstep.sync.internal.keywise.KeywiseCopier;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
+import dev.lockstep.sync.internal.outlet.EarlyProof;
 import dev.lockstep.sync.internal.outlet.LeaseKeeper;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.preflight.CopyWay;
 import dev.lockstep.sync.internal.preflight.CutOverChecks;
 import dev.lockstep.sync.internal.preflight.KnownDeployment;
@@ -22,6 +25,7 @@ import dev.lockstep.sync.internal.psync.PsyncCopier;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.source.PsyncOffer;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
@@ -50,13 +54,20 @@ public final class RunningCopy implements AutoCloseable {
     private final ServerAccess source;
     private final CopyContext context;
     private final LeaseKeeper keeper;
-    private final SourceCopier copier;
+    private final CopyEvents events;
+    private final CopyWay way;
+    private volatile SourceCopier copier;
 
     /** Closes what the constructor opened, last first. */
     private final Deque<Runnable> closers;
 
     private final AtomicBoolean isCuttingOver = new AtomicBoolean();
-    private volatile boolean endedByFailedCutOver;
+    /** The progress when a cut-over stopped the copier, which would then report its own end as a problem. Null while it runs. */
+    private volatile @Nullable List<SyncProgress.Lane> lastProgress;
+
+    /** Why a failed cut-over has ended the copy; null if none has. */
+    private volatile @Nullable String endedBecause;
+
     private volatile @Nullable OrderReceiver orders;
 
     /**
@@ -87,7 +98,7 @@ public final class RunningCopy implements AutoCloseable {
         NetworkThreads threads = opened(NetworkThreads.start(), NetworkThreads::close);
         this.source = opened(Waiting.open(from, threads, "source"), ServerAccess::close);
         ServerAccess target = opened(Waiting.open(to, threads, "target"), ServerAccess::close);
-        CopyEvents events = new CopyEvents(options.listener);
+        this.events = new CopyEvents(options.listener);
         this.context = new CopyContext(target, from.toString(), options, events::leftOut, clock, wallClock);
 
         PreflightRun checks = new PreflightRun(source, target, options);
@@ -108,10 +119,11 @@ public final class RunningCopy implements AutoCloseable {
             throw e;
         }
         preparation.removeMarks();
-        this.copier = startCopier(checks.way(offer, stored), stored, events);
+        this.way = checks.way(offer, stored);
+        this.copier = startCopier(stored);
     }
 
-    private SourceCopier startCopier(CopyWay way, CopyRecord stored, CopyEvents events) {
+    private SourceCopier startCopier(CopyRecord stored) {
         if (way.isKeywise()) {
             KeywiseCopier keywise = new KeywiseCopier(
                     source,
@@ -149,7 +161,30 @@ public final class RunningCopy implements AutoCloseable {
     }
 
     public List<SyncProgress.Lane> progress() {
-        return copier.progress();
+        List<SyncProgress.Lane> last = lastProgress;
+        return last != null ? last : copier.progress();
+    }
+
+    void stopCopier() {
+        lastProgress = copier.progress();
+        copier.close();
+    }
+
+    /** After a cut-over that has failed late. Returns false if the copy cannot go on in this process. */
+    private boolean resumeCopier() {
+        Thread.interrupted(); // it has called the cut-over off, and the thread of an order ends anyway
+        try (TargetNodes primaries = context.connect()) {
+            CopyRecord stored = new TargetStore(primaries).storedRecord();
+            if (stored.shards().isEmpty()) {
+                return false;
+            }
+            copier = startCopier(stored);
+            lastProgress = null;
+            return true;
+        } catch (RetryLaterException | InterruptedException | RuntimeException e) {
+            LOG.warn("The copy cannot go on after the cut-over: {}", e.getMessage());
+            return false;
+        }
     }
 
     /** Returns false if the bound passed first. */
@@ -180,12 +215,14 @@ public final class RunningCopy implements AutoCloseable {
     }
 
     /** Pauses the source's writes if it can and may, and leaves a mark in the target. */
-    CutOver cutOverByOrder(Order.Terms terms, Proof proof, CutOverListener listener) throws InterruptedException {
+    CutOver cutOverByOrder(Order.Terms terms, EarlyProof live, Proof proof, CutOverListener listener)
+            throws InterruptedException {
         boolean pauses;
         try {
-            pauses = terms.mayPause()
-                    && !context.options().writesStopped
-                    && new CutOverChecks(source, context.target(), context.options()).canPause();
+            CutOverChecks checks = new CutOverChecks(source, context.target(), context.options());
+            pauses = terms.mayPause() && !context.options().writesStopped && checks.canPause();
+            checks.require(pauses);
+            checks.requireComparison(live.sourceLogin(), live.targetLogin());
         } catch (OperatorNeededException e) {
             throw e.forUser();
         }
@@ -227,9 +264,11 @@ public final class RunningCopy implements AutoCloseable {
                 closers.push(run::close);
             } else {
                 handOver.removeMark();
-                endedByFailedCutOver = run.hasEndedCopy();
-                isCuttingOver.set(false);
                 run.close();
+                if (lastProgress != null && !(handOver.isOrdered() && resumeCopier())) {
+                    endedBecause = "The cut-over had already stopped the copy when it failed. " + handOver.howToGoOn();
+                }
+                isCuttingOver.set(false);
             }
         }
     }
@@ -269,9 +308,9 @@ public final class RunningCopy implements AutoCloseable {
         } catch (OperatorNeededException e) {
             throw e.forUser();
         }
-        if (endedByFailedCutOver) {
-            throw new SyncException(
-                    "A cut-over has failed in its last step, after it had stopped the copy. Start sync again");
+        String why = endedBecause;
+        if (why != null) {
+            throw new SyncException(why);
         }
     }
 

@@ -67,6 +67,11 @@ final class SourcePause implements AutoCloseable {
         /** Null if the user stops the writes. */
         final @Nullable OtherPauses others;
 
+        /** Tries a write in the pause, since a proxy may answer CLIENT PAUSE without pausing. Null like {@link #others}. */
+        @Nullable
+        ServerConnection writer;
+
+        CompletableFuture<Reply> write = new CompletableFuture<>();
         long renewedAt;
         /** The count of CLIENT UNPAUSE when the pause began; -1 before that. */
         long unpauses = -1;
@@ -75,6 +80,24 @@ final class SourcePause implements AutoCloseable {
             this.others = others;
             this.shard = shard;
             this.probe = probe;
+        }
+
+        void tryWrite() {
+            if (writer != null) {
+                write = writer.send(
+                        OtherPauses.harmlessWrite(shard.slots().get(0).first()));
+            }
+        }
+
+        boolean hasWritten() {
+            return write.isDone() && !write.isCompletedExceptionally() && write.join() instanceof Reply.Count;
+        }
+
+        void close() {
+            probe.close();
+            if (writer != null) {
+                writer.close();
+            }
         }
     }
 
@@ -114,7 +137,7 @@ final class SourcePause implements AutoCloseable {
         if (!nodes.isEmpty() && hasSameOwners() && allAnswer()) {
             return;
         }
-        nodes.forEach(paused -> paused.probe.close());
+        nodes.forEach(Paused::close);
         nodes.clear();
         try {
             for (Shard shard : source.shardsWithSlots()) {
@@ -129,7 +152,9 @@ final class SourcePause implements AutoCloseable {
         ServerConnection probe = source.probe(ShardNodes.primary(shard).address(), TIMEOUT);
         try {
             int slot = shard.slots().get(0).first();
-            return new Paused(shard, probe, pauses ? OtherPauses.at(source, probe, slot) : null);
+            Paused paused = new Paused(shard, probe, pauses ? OtherPauses.at(source, probe, slot) : null);
+            paused.writer = pauses ? source.probe(probe.node(), TIMEOUT) : null;
+            return paused;
         } catch (RetryLaterException | InterruptedException | RuntimeException e) {
             probe.close();
             throw e;
@@ -147,6 +172,7 @@ final class SourcePause implements AutoCloseable {
             synchronized (this) {
                 begunAt = clock.getAsLong();
                 pauseAll(PAUSE_MILLIS);
+                nodes.forEach(Paused::tryWrite);
                 thread.start();
                 positionsAtStart.addAll(askPositions());
             }
@@ -218,7 +244,7 @@ final class SourcePause implements AutoCloseable {
     private List<PausedAt> askPositions() throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> replies = sendAll(PausedAt.INFO);
         if (pauses) {
-            requireNoUnpause();
+            requirePaused();
         }
         List<PausedAt> positions = new ArrayList<>();
         for (int i = 0; i < nodes.size(); i++) {
@@ -231,13 +257,17 @@ final class SourcePause implements AutoCloseable {
         return positions;
     }
 
-    private void requireNoUnpause() throws RetryLaterException, InterruptedException {
+    private void requirePaused() throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> replies = sendAll(OtherPauses.COUNTERS);
         for (int i = 0; i < nodes.size(); i++) {
             Paused paused = nodes.get(i);
             long unpauses = OtherPauses.unpauses(paused.probe.awaitOrError(replies.get(i), OtherPauses.COUNTERS));
             if (paused.unpauses >= 0 && unpauses > paused.unpauses) {
                 throw new RetryLaterException("another client has ended the pause of " + paused.probe.node());
+            }
+            if (paused.hasWritten()) {
+                throw new RetryLaterException(
+                        paused.probe.node() + " takes writes although it has confirmed the pause");
             }
             paused.unpauses = unpauses;
         }
@@ -346,7 +376,7 @@ final class SourcePause implements AutoCloseable {
         if (pausing && !held) {
             interrupted |= unpause();
         }
-        nodes.forEach(paused -> paused.probe.close());
+        nodes.forEach(Paused::close);
         if (interrupted) {
             Thread.currentThread().interrupt();
         }

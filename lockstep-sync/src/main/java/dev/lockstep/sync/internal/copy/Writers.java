@@ -37,14 +37,14 @@ record Writers(List<String> commands, List<String> clients) {
                 .filter(client -> mayWrite(client, suspects, within))
                 .map(Writers::name)
                 .toList();
-        return "The source still takes writes."
+        return "The source has taken writes in the last " + Quiet.seconds(within) + "."
                 + list("Clients", named)
                 + list(
                         "Commands",
                         suspects.stream()
                                 .map(name -> name.replace('|', ' ').toUpperCase(Locale.ROOT))
                                 .toList())
-                + list("Keys that changed last", named.isEmpty() ? keys : List.of());
+                + list("Keys that changed or expired last", named.isEmpty() ? keys : List.of());
     }
 
     private static Map<String, String> fields(String client) {

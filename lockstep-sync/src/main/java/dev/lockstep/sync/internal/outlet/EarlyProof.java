@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.topology.Deployment;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -24,6 +25,11 @@ public interface EarlyProof {
      * @param clock monotonic nanoseconds
      */
     boolean holds(Consumer<String> steps, LongSupplier clock) throws InterruptedException;
+
+    /** How the comparison logs in at the source, which may differ from how the copy does. */
+    Deployment sourceLogin();
+
+    Deployment targetLogin();
 
     /** One attempt. The caller calls its methods in their order, on one thread. */
     interface Comparison extends AutoCloseable {

@@ -135,14 +135,14 @@ public final class Ownership {
      * @throws OperatorNeededException if this is another server, with data of its own, or an order has ended the copy
      */
     private boolean mayRetake(ServerConnection node) throws RetryLaterException, InterruptedException {
+        String latest = node.ask("GET", own.epoch()).string();
+        if (latest != null) {
+            return latest.equals(Long.toString(epoch));
+        }
         String handedOver = CutOverMark.objection(CutOverMark.read(node), options);
         if (handedOver != null) { // by a later process, while this one stood still
             lost = handedOver;
             check();
-        }
-        String latest = node.ask("GET", own.epoch()).string();
-        if (latest != null) {
-            return latest.equals(Long.toString(epoch));
         }
         boolean empty = node.keyspace().isEmpty();
         String now = runId(node);

@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 /** Checks that one side lets the comparison of a cut-over read it. */
 final class ComparisonRights {
 
-    private static final String GRANT = "Grant what the user reader has in docs/permissions.md";
+    private static final String GRANT = "Grant what the user mover has in docs/permissions.md";
 
     /** The comparison sends these two only to a server that knows them. */
     private static final CommandWords KNOWN = CommandWords.of("COMMAND", "INFO", "PEXPIRETIME", "FUNCTION");

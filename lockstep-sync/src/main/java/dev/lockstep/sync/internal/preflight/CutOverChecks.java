@@ -13,6 +13,7 @@ import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.source.WriteCounts;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import java.util.ArrayList;
 import java.util.List;
@@ -58,13 +59,33 @@ public final class CutOverChecks {
      */
     public void require(boolean pauses) throws InterruptedException {
         try {
-            List<Finding> obstacles = new Preflight(pauses ? ofPause() : ofStoppedWrites()).obstacles();
-            if (!obstacles.isEmpty()) {
-                throw new OperatorNeededException(obstacles.get(0).toString());
-            }
+            requireNoObstacle(pauses ? ofPause() : ofStoppedWrites());
         } catch (RetryLaterException e) {
             throw notChecked(e);
         }
+    }
+
+    /** @throws OperatorNeededException if a comparison with these logins may not read a side, or a server is not ready to say */
+    public void requireComparison(Deployment atSource, Deployment atTarget) throws InterruptedException {
+        try {
+            requireNoObstacle(ofComparison(source.loggingInAs(atSource), target.loggingInAs(atTarget)));
+        } catch (RetryLaterException e) {
+            throw notChecked(e);
+        }
+    }
+
+    private static void requireNoObstacle(List<Finding> findings) {
+        List<Finding> obstacles = new Preflight(findings).obstacles();
+        if (!obstacles.isEmpty()) {
+            throw new OperatorNeededException(obstacles.get(0).toString());
+        }
+    }
+
+    private static List<Finding> ofComparison(ServerAccess source, ServerAccess target)
+            throws RetryLaterException, InterruptedException {
+        List<Finding> findings = new ArrayList<>(ComparisonRights.of("source", source));
+        findings.addAll(ComparisonRights.of("target", target));
+        return findings;
     }
 
     private static OperatorNeededException notChecked(RetryLaterException why) {
@@ -77,8 +98,7 @@ public final class CutOverChecks {
     /** For a copy that is to end by a cut-over. It assumes that the comparison logs in as the copy does. */
     List<Finding> all() throws RetryLaterException, InterruptedException {
         List<Finding> findings = new ArrayList<>(options.writesStopped ? ofStoppedWrites() : ofPause());
-        findings.addAll(ComparisonRights.of("source", source));
-        findings.addAll(ComparisonRights.of("target", target));
+        findings.addAll(ofComparison(source, target));
         String untracked = ChangeDetection.trackingRefusal(target, target.primaries());
         if (untracked != null) {
             findings.add(new Finding(
@@ -94,6 +114,10 @@ public final class CutOverChecks {
     Finding outlook() throws RetryLaterException, InterruptedException {
         String refusal = pauseRefusal();
         Finding way = refusal == null ? sentinels() : ofStoppedWrites().get(0);
+        if (way.weight() != Weight.FAILS) {
+            way = new Preflight(ofComparison(source, target))
+                    .obstacles().stream().findFirst().orElse(way);
+        }
         if (way.weight() == Weight.FAILS) {
             return new Finding(Weight.WARNING, "A cut-over would fail. " + way.seen(), way.advice());
         }
@@ -155,12 +179,13 @@ public final class CutOverChecks {
                     counters.add(Readiness.ask(probe, question));
                 }
                 if (!WriteCounts.areShown(counters)) {
-                    return List.of(new Finding(
-                            Weight.FAILS,
-                            node
-                                    + " of the source does not count its commands (INFO commandstats) or its changes"
-                                    + " (rdb_changes_since_last_save), so nothing can prove that nobody writes there",
-                            "Stop the application, and compare with lockstep verify"));
+                    return List.of(
+                            new Finding(
+                                    Weight.FAILS,
+                                    node
+                                            + " of the source does not count its commands (INFO commandstats) or its changes"
+                                            + " (rdb_changes_since_last_save), so nothing can prove that nobody writes there",
+                                    "Stop the application, compare with lockstep verify, stop sync, and delete the target's keys lockstep:ck:*"));
                 }
             }
         }

@@ -24,8 +24,9 @@ class WritersTest {
     @Test
     void consumersAreNamedOnlyIfNothingElseWrites() {
         assertThat(line(List.of("brpop", "lpop", "set"), CLIENTS))
-                .isEqualTo("The source still takes writes. Clients: 10.0.0.1:1 (name shop, user web, last command SET)."
-                        + " Commands: SET.");
+                .isEqualTo(
+                        "The source has taken writes in the last 3.0 s. Clients: 10.0.0.1:1 (name shop, user web, last command SET)."
+                                + " Commands: SET.");
         assertThat(line(List.of("brpop", "lpop"), CLIENTS))
                 .endsWith("Clients: 10.0.0.2:1 (last command LPOP). Commands: BRPOP, LPOP.");
     }
@@ -33,7 +34,7 @@ class WritersTest {
     @Test
     void whatTheSourceShowsStandsInForWhatItHides() {
         assertThat(line(List.of("xgroup|create"), List.of()))
-                .endsWith("writes. Commands: XGROUP CREATE. Keys that changed last: cart:7.");
+                .endsWith(" s. Commands: XGROUP CREATE. Keys that changed or expired last: cart:7.");
         assertThat(line(List.of(), CLIENTS)).endsWith("last command SET), 10.0.0.2:1 (last command LPOP).");
     }
 
