@@ -117,6 +117,14 @@ class PreflightIT {
             for (LocalServer server : List.of(source.primary(), target.primary())) {
                 server.command("ACL", "SETUSER", "copier", "+acl|whoami", "+acl|dryrun", "+function");
             }
+            assertThat(settings.preflight().findings())
+                    .filteredOn(finding -> finding.weight() != Preflight.Weight.OK)
+                    .map(Preflight.Finding::seen)
+                    .satisfiesExactly(
+                            seen -> assertThat(seen).contains("does not show how large a value may be"),
+                            seen -> assertThat(seen).startsWith("A cut-over would fail"));
+            source.primary().command("ACL", "SETUSER", "copier", "+@read");
+            target.primary().command("ACL", "SETUSER", "copier", "+config|get", "+command|info");
             assertThat(settings.preflight().findings()).noneMatch(finding -> finding.weight() != Preflight.Weight.OK);
             List<String> unnoticed = new ArrayList<>();
             for (LocalServer server : List.of(source.primary(), target.primary())) {

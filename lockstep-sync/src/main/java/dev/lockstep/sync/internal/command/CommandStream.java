@@ -147,6 +147,14 @@ public final class CommandStream {
             skipAnnotation();
             return false;
         }
+        if (first == '-' && !annotated) {
+            throw new StreamStopsException(
+                    "Offset " + (bufferAt + at) + " of the replication stream has an error reply; expected a"
+                            + " command. Some services send one to a replica that they do not know. If a new full copy ends"
+                            + " here too, delete the target's keys lockstep:ck:*, and use --way key-by-key",
+                    bufferAt + at,
+                    "an error reply; expected a command");
+        }
         throw malformed(at, seen(first), "'*' and the number of words of a command");
     }
 

@@ -53,7 +53,7 @@ final class ComparisonRights {
                     return List.of(new Finding(
                             Weight.FAILS,
                             "At " + node + " of the " + side + " the comparison may not call COMMAND INFO ("
-                                    + failure.text() + "): the cut-over fails",
+                                    + failure.text() + ")",
                             GRANT));
                 }
                 List<CommandWords> always = always(known);
@@ -96,8 +96,8 @@ final class ComparisonRights {
                 .anyMatch(command -> refused.contains(command.name().toLowerCase(Locale.ROOT)));
         return List.of(new Finding(
                 fails ? Weight.FAILS : Weight.WARNING,
-                "At " + server + " the comparison may not call " + String.join(", ", refused) + ": the cut-over fails"
-                        + (fails ? "" : " if a key needs one of them"),
+                "At " + server + " the comparison may not call " + String.join(", ", refused)
+                        + (fails ? "" : ": the cut-over fails if a key needs one of them"),
                 GRANT,
                 !fails));
     }

@@ -418,6 +418,13 @@ final class PreflightChecks {
                                 + " (stop-writes-on-bgsave-error)",
                         "See its log");
             }
+            if (!server.config().containsKey("proto-max-bulk-len")) {
+                unchecked(
+                        server.address()
+                                + " of the target does not show how large a value may be (CONFIG GET). The copy"
+                                + " stops at one that it does not take, and names its key",
+                        "");
+            }
             for (String limit : List.of("proto-max-bulk-len", "client-query-buffer-limit")) {
                 long bytes = server.setting(limit, USUAL_BULK);
                 if (bytes < USUAL_BULK) {

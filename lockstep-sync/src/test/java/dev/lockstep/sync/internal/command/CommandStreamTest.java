@@ -224,6 +224,13 @@ class CommandStreamTest {
     }
 
     @Test
+    void anErrorInTheStreamLeadsToTheOtherWayOfCopying() {
+        assertThatThrownBy(() -> units("-ERR secret\r\n", 100))
+                .hasMessageContainingAll("an error reply", "--way key-by-key")
+                .hasMessageNotContaining("secret");
+    }
+
+    @Test
     void announcementsAloneCostNoMemory() {
         String stream = "*200000000\r\n$2000000000\r\nabc";
         assertThat(units(stream, Long.MAX_VALUE, false)).isEmpty();
