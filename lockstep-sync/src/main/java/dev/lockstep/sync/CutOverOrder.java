@@ -42,7 +42,10 @@ public final class CutOverOrder {
                     + "; expected the URI that sync was given, which names none");
         }
         return new CutOverOrder(
-                target, OwnKeys.UNNAMED, new Order.Terms(Duration.ofMinutes(1), true, false), CutOverListener.NONE);
+                target,
+                OwnKeys.UNNAMED,
+                new Order.Terms(Duration.ofMinutes(1), true, false, Duration.ZERO),
+                CutOverListener.NONE);
     }
 
     /** Chooses one of the copies that share the target by its {@link SyncSettings#copyName}. */
@@ -52,7 +55,7 @@ public final class CutOverOrder {
 
     /** How long the source's writes stay paused after the cut-over; at least 10 s, and one minute if not set. */
     public CutOverOrder hold(Duration time) {
-        return with(new Order.Terms(time, terms.mayPause(), terms.comparesPaused()));
+        return with(new Order.Terms(time, terms.mayPause(), terms.comparesPaused(), terms.quiet()));
     }
 
     /**
@@ -60,12 +63,20 @@ public final class CutOverOrder {
      * CutOverListener#stopTheWriters} instead.
      */
     public CutOverOrder pause(boolean allowed) {
-        return with(new Order.Terms(terms.hold(), allowed, terms.comparesPaused()));
+        return with(new Order.Terms(terms.hold(), allowed, terms.comparesPaused(), terms.quiet()));
     }
 
     /** Compares every key while the writes are paused or stopped, not just those that changed last. Off if not set. */
     public CutOverOrder comparePaused(boolean all) {
-        return with(new Order.Terms(terms.hold(), terms.mayPause(), all));
+        return with(new Order.Terms(terms.hold(), terms.mayPause(), all, terms.quiet()));
+    }
+
+    /**
+     * Without a pause, how long the source must at least be without a write before its writers count as stopped. If not set, that
+     * follows from the gaps between the writes that the copy has seen.
+     */
+    public CutOverOrder quiet(Duration least) {
+        return with(new Order.Terms(terms.hold(), terms.mayPause(), terms.comparesPaused(), least));
     }
 
     private CutOverOrder with(Order.Terms next) {

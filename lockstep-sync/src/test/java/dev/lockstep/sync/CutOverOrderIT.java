@@ -131,7 +131,9 @@ class CutOverOrderIT {
                         .containsExactly("a:3");
                 assertThat(target.primary().command("EXISTS", OwnKeys.marks())).isEqualTo(0L);
 
-                source.primary().command("SET", "a:3", "right");
+                target.primary().command("DEL", "lockstep:ck:a:{1bz}"); // as the command advises
+                await().atMost(BOUND)
+                        .until(() -> !"wrong".equals(target.primary().command("GET", "a:3")));
                 assertThat(order.comparePaused(true).give().cutOver().done()).isTrue();
                 assertThat(sync.awaitOrderedCutOver(BOUND)).isPresent();
             }

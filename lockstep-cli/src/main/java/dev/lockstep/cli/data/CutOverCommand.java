@@ -76,6 +76,15 @@ public final class CutOverCommand implements Callable<Integer> {
     private boolean noPause;
 
     @Option(
+            names = "--quiet-for",
+            paramLabel = "TIME",
+            description =
+                    "Without a pause: how long the source must at least be without a write before the writers count as"
+                            + " stopped. Default: 1.5s, or longer if the writes had long gaps.",
+            order = 4)
+    private Duration quiet = Duration.ZERO;
+
+    @Option(
             names = "--compare-paused",
             description =
                     "Compare every key while writes are paused or stopped. Default: only the keys that changed last.",
@@ -106,13 +115,23 @@ public final class CutOverCommand implements Callable<Integer> {
         return StopSignal.run(ExitCode.INTERRUPTED, () -> {
             OrderedCutOver result = order.give();
             CutOverFacts facts = CutOverFacts.of(to, false, result);
-            output.result(facts, stdout -> facts.print(stdout, "sync keeps running"));
+            output.result(facts, stdout -> facts.print(stdout, goesOn(facts)));
             return facts.exitCode();
         });
     }
 
+    /** No later order can succeed while the two sides differ. */
+    private String goesOn(CutOverFacts facts) {
+        return "sync keeps running"
+                + (facts.exitCode() == ExitCode.FINDINGS
+                        ? ". Stop whatever else writes to the target. Then make sync copy everything again, with DEL 'lockstep:ck:"
+                                + (copyName == null ? "" : copyName + ":") + "{1bz}' at the target"
+                        : "");
+    }
+
     private CutOverOrder order() {
-        CutOverOrder order = CutOverOrder.to(to).hold(hold).pause(!noPause).comparePaused(comparePaused);
+        CutOverOrder order =
+                CutOverOrder.to(to).hold(hold).pause(!noPause).quiet(quiet).comparePaused(comparePaused);
         return copyName == null ? order : order.copyName(copyName);
     }
 }

@@ -70,6 +70,7 @@ final class CutOverRun implements AutoCloseable {
     CutOverRun(
             RunningCopy copy,
             SourcePause pause,
+            WriteWatch watch,
             HandOver handOver,
             WriteStop stop,
             Proof proof,
@@ -84,7 +85,7 @@ final class CutOverRun implements AutoCloseable {
         this.proof = proof;
         this.steps = steps;
         this.handOver = handOver;
-        this.watch = new WriteWatch(copy.source(), context::now);
+        this.watch = watch;
         this.atStop = watch.seen();
         this.failover = new SentinelFailover(copy.source());
     }
@@ -364,10 +365,11 @@ final class CutOverRun implements AutoCloseable {
     }
 
     private CutOver endInQuiet() throws InterruptedException {
+        String mayWriteAgain = watch.takeWriters().stillConnected();
         WriteWatch.Seen seen = watch.look();
         CutOverDecision.afterHandOverInQuiet(writtenTo(seen));
         report();
-        steps.accept(seen.quiet().describe());
+        steps.accept(seen.quiet().describe() + mayWriteAgain);
         return new CutOver(true, withoutWrites(), Duration.ZERO);
     }
 

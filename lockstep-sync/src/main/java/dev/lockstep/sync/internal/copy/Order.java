@@ -13,7 +13,7 @@ import java.util.Properties;
 public record Order(String id, String addressee, Terms terms, boolean isCalledOff) {
 
     /** What the user has chosen. The setters of {@code CutOverOrder} explain each. */
-    public record Terms(Duration hold, boolean mayPause, boolean comparesPaused) {}
+    public record Terms(Duration hold, boolean mayPause, boolean comparesPaused, Duration quiet) {}
 
     Order addressedTo(String owner) {
         return new Order(id, owner, terms, isCalledOff);
@@ -30,6 +30,7 @@ public record Order(String id, String addressee, Terms terms, boolean isCalledOf
         fields.setProperty("hold", terms.hold.toString());
         fields.setProperty("may-pause", Boolean.toString(terms.mayPause));
         fields.setProperty("compares-paused", Boolean.toString(terms.comparesPaused));
+        fields.setProperty("quiet", terms.quiet.toString());
         fields.setProperty("called-off", Boolean.toString(isCalledOff));
         return fields;
     }
@@ -42,7 +43,8 @@ public record Order(String id, String addressee, Terms terms, boolean isCalledOf
                 new Terms(
                         Duration.parse(fields.getProperty("hold", "")),
                         Boolean.parseBoolean(fields.getProperty("may-pause")),
-                        Boolean.parseBoolean(fields.getProperty("compares-paused"))),
+                        Boolean.parseBoolean(fields.getProperty("compares-paused")),
+                        Duration.parse(fields.getProperty("quiet", ""))),
                 Boolean.parseBoolean(fields.getProperty("called-off")));
     }
 }

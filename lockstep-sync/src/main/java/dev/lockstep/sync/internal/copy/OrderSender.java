@@ -35,7 +35,7 @@ public final class OrderSender implements AutoCloseable {
     private final CutOverListener listener;
     private final LongSupplier clock;
 
-    private Order order = new Order("", "", new Order.Terms(Duration.ZERO, false, false), false);
+    private Order order = new Order("", "", new Order.Terms(Duration.ZERO, false, false, Duration.ZERO), false);
     private long renewedAt;
     /** When the order was placed or called off, or a report on it was last seen. */
     private long heardAt;

@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Decides how long a source must be without a write before its writers count as stopped. Times are monotonic nanoseconds. Not
@@ -32,13 +33,16 @@ final class Quiet {
     private static final long AFTER_FEW_WRITES = Duration.ofSeconds(10).toNanos();
 
     private final long begunAt;
+    private final long least;
     private final Map<String, Rhythm> rhythms = new HashMap<>();
     private long since;
     private long provenUntil;
     private long longestGap;
     private long writes;
 
-    Quiet(long begunAt) {
+    /** @param least the quiet that the user asks for, whatever is seen */
+    Quiet(long begunAt, Duration least) {
+        this.least = TimeUnit.NANOSECONDS.convert(least);
         this.begunAt = begunAt;
         this.since = begunAt;
         this.provenUntil = begunAt;
@@ -62,6 +66,7 @@ final class Quiet {
         long needed = Math.max(
                 writes < ENOUGH_WRITES ? AFTER_FEW_WRITES : SHORTEST,
                 Math.min(TIMES_THE_GAP * longestGap, longestGap + MOST_BEYOND_THE_GAP));
+        needed = Math.max(needed, least);
         for (Rhythm rhythm : rhythms.values()) {
             needed = Math.max(needed, rhythm.overdueAt() - since);
         }

@@ -211,7 +211,7 @@ public final class RunningCopy implements AutoCloseable {
     /** @param steps receives a line for the user at each step */
     public CutOver cutOver(Duration hold, Proof proof, Consumer<String> steps) throws InterruptedException {
         WriteStop stop = context.options().writesStopped ? WriteStop.STOPPED : WriteStop.PAUSE;
-        return cutOver(hold, stop, new HandOver(keeper, context, null), proof, steps, () -> {});
+        return cutOver(hold, Duration.ZERO, stop, new HandOver(keeper, context, null), proof, steps, () -> {});
     }
 
     /** Pauses the source's writes if it can and may, and leaves a mark in the target. */
@@ -232,6 +232,7 @@ public final class RunningCopy implements AutoCloseable {
         }
         return cutOver(
                 terms.hold(),
+                terms.quiet(),
                 pauses ? WriteStop.PAUSE : WriteStop.ASK,
                 new HandOver(keeper, context, source.deployment().toString()),
                 proof,
@@ -241,6 +242,7 @@ public final class RunningCopy implements AutoCloseable {
 
     private CutOver cutOver(
             Duration hold,
+            Duration quiet,
             WriteStop stop,
             HandOver handOver,
             Proof proof,
@@ -251,7 +253,8 @@ public final class RunningCopy implements AutoCloseable {
             throw new SyncException("Another cut-over of this copy is under way, or done");
         }
         SourcePause pause = new SourcePause(source, stop == WriteStop.PAUSE, context::now, steps);
-        CutOverRun run = new CutOverRun(this, pause, handOver, stop, proof, steps, stopTheWriters);
+        CutOverRun run = new CutOverRun(
+                this, pause, new WriteWatch(source, context::now, quiet), handOver, stop, proof, steps, stopTheWriters);
         boolean done = false;
         try (pause) {
             CutOver end = run.run(hold);

@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.source.WriteCounts;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -53,6 +54,7 @@ final class WriteWatch implements AutoCloseable {
 
     private final ServerAccess source;
     private final LongSupplier clock;
+    private final Duration leastQuiet;
     private final Thread thread = new Thread(this::watch, "lockstep-write-watch");
     private volatile Seen seen;
 
@@ -66,10 +68,11 @@ final class WriteWatch implements AutoCloseable {
     private Quiet quiet;
 
     /** @param clock monotonic nanoseconds */
-    WriteWatch(ServerAccess source, LongSupplier clock) {
+    WriteWatch(ServerAccess source, LongSupplier clock, Duration leastQuiet) {
+        this.leastQuiet = leastQuiet;
         this.source = source;
         this.clock = clock;
-        this.quiet = new Quiet(clock.getAsLong());
+        this.quiet = new Quiet(clock.getAsLong(), leastQuiet);
         this.seen = new Seen(quiet.state(), List.of(), null, null);
         thread.setDaemon(true);
     }
@@ -77,7 +80,7 @@ final class WriteWatch implements AutoCloseable {
     /** Takes the first reading, from which the writes count. */
     void start() throws RetryLaterException, InterruptedException {
         read();
-        quiet = new Quiet(clock.getAsLong()); // in the first reading every primary is new
+        quiet = new Quiet(clock.getAsLong(), leastQuiet); // in the first reading every primary is new
         seen = new Seen(quiet.state(), seen.positions(), null, null);
         thread.start();
     }

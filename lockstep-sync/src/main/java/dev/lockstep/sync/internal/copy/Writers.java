@@ -47,6 +47,18 @@ record Writers(List<String> commands, List<String> clients) {
                 + list("Keys that changed or expired last", named.isEmpty() ? keys : List.of());
     }
 
+    /** A warning of the clients that may only rest between two writes, after a blank; empty if there are none. */
+    String stillConnected() {
+        List<String> named = clients.stream()
+                .map(Writers::fields)
+                .filter(client -> !WriteCounts.isPoll(client.getOrDefault("cmd", "")))
+                .filter(client -> mayWrite(client, List.of(), Duration.ofDays(1)))
+                .map(Writers::name)
+                .toList();
+        return list(
+                "Warning: what these clients write later is lost. They have written, and are still connected", named);
+    }
+
     private static Map<String, String> fields(String client) {
         Map<String, String> fields = new HashMap<>();
         for (String field : client.split(" ", -1)) {

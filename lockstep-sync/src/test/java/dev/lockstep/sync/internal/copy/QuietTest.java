@@ -16,7 +16,7 @@ class QuietTest {
 
     /** Reads every 100 ms. The application calls SET at its interval, and a timer calls HSET at the given times. */
     private static Quiet watched(int millis, int interval, String timer) {
-        Quiet quiet = new Quiet(0);
+        Quiet quiet = new Quiet(0, Duration.ZERO);
         for (int now = 100; now <= millis; now += 100) {
             Set<String> commands = new HashSet<>();
             if (now % interval == 0) {
@@ -62,5 +62,10 @@ class QuietTest {
         assertThat(quiet.state().describe())
                 .isEqualTo("Nobody has written to the source for 1.5 s. In the 9.0 s before, the longest gap between"
                         + " writes was 0.0 s.");
+    }
+
+    @Test
+    void theQuietLastsAtLeastAsLongAsTheUserAsks() {
+        assertThat(new Quiet(0, Duration.ofMinutes(1)).state().needed()).isEqualTo(Duration.ofMinutes(1));
     }
 }

@@ -43,4 +43,13 @@ class WritersTest {
         assertThat(line(List.of("set"), Collections.nCopies(500, "addr=10.0.0.1:1 cmd=evalsha")))
                 .contains("(last command EVALSHA) and 490 more.");
     }
+
+    @Test
+    void atTheEndItNamesThoseThatHaveWrittenAndAreStillConnected() {
+        List<String> idle =
+                List.of("addr=a:1 idle=0 cmd=get", "addr=b:1 idle=0 cmd=lpop", "addr=c:1 name=lockstep-x cmd=exec");
+        assertThat(new Writers(List.of(), idle).stillConnected()).isEmpty();
+        assertThat(new Writers(List.of(), List.of("addr=d:1 idle=3 cmd=set")).stillConnected())
+                .endsWith("still connected: d:1 (last command SET).");
+    }
 }
