@@ -92,7 +92,8 @@ class CopyControlIT {
         LocalServer server = target.deployment().primary();
         Object lists = Objects.requireNonNull(server.command("KEYS", CopyWorkload.LIST + ":*"));
         String list = String.valueOf(((List<?>) lists).get(0));
-        write(server, "INCR " + CopyWorkload.COUNTER + ":0:0", "LPOP " + list, "DEL filler:999");
+        // By more than the increments that waited in the pause, whose outcome the writer does not know.
+        write(server, "INCRBY " + CopyWorkload.COUNTER + ":0:0 1000000", "LPOP " + list, "DEL filler:999");
     }
 
     private static CopyDrillSettings brief(CopyFault fault) {
