@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A service that shows no replication ID, and whose proxy keeps the connections open while it replaces the server. */
+/** Services whose failovers do not show as those of plain servers do. */
 @Tag("long")
 class HiddenFailoverIT {
 
@@ -74,6 +74,39 @@ class HiddenFailoverIT {
                                         e -> assertThat(e.sourceLostData()).isTrue()));
             }
             assertThat(Copies.count(target, "key:")).isEqualTo(2_000);
+        }
+    }
+
+    @Test
+    void aCutOverNoticesThatTheAddressHasMovedAwayFromItsOpenConnections() throws InterruptedException {
+        try (LocalDeployment former = LocalRedis.standalone().start();
+                LocalDeployment successor = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                LocalEndpoint address = LocalEndpoint.to(former.primary());
+                // Such a target has no replicas to wait for.
+                LocalEndpoint service =
+                        LocalEndpoint.like(EndpointKind.PLAIN).refuse("WAIT").start(target.primary())) {
+            Copies.fill(former, "key:", 10, 10);
+            try (Sync sync = Copies.inStep(copy(address.uri(), service.uri()).writesStopped(true), BOUND)) {
+                Proof moving = () -> {
+                    address.moveTo(successor.primary());
+                    return true;
+                };
+                assertThatThrownBy(() -> sync.cutOver(Duration.ZERO, moving, line -> {}))
+                        .hasMessageContaining("leads to another primary");
+            }
+        }
+    }
+
+    @Test
+    void aTargetWithReplicasThatRefusesWaitIsNamed() {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().replicas(1).start()) {
+            Copies.fill(source, "key:", 10, 10);
+            target.primary().command("ACL", "SETUSER", "default", "-wait");
+            assertThatThrownBy(() -> Copies.inStep(copy(source.uri(), target.uri()), BOUND)
+                            .close())
+                    .hasMessageContaining("answered WAIT with");
         }
     }
 }

@@ -43,7 +43,7 @@ final class CutOverRun implements AutoCloseable {
     /** Is started only if nothing pauses the writes. */
     private final WriteWatch watch;
 
-    private final SentinelFailover failover;
+    private final SourceFailover failover;
 
     private int comparisons;
     private EarlyProof.@Nullable Comparison comparison;
@@ -87,12 +87,13 @@ final class CutOverRun implements AutoCloseable {
         this.handOver = handOver;
         this.watch = watch;
         this.atStop = watch.seen();
-        this.failover = new SentinelFailover(copy.source());
+        this.failover = new SourceFailover(copy.source());
     }
 
     CutOver run(Duration hold) throws InterruptedException {
         copy.awaitInStep(steps);
         new CutOverChecks(copy.source(), context.target(), context.options()).require(pause.pauses());
+        failover.requireSameAddress();
         try (watch;
                 failover) {
             if (stop == WriteStop.ASK) {
@@ -266,6 +267,7 @@ final class CutOverRun implements AutoCloseable {
 
     private Step apply(Step step) throws InterruptedException {
         long since = context.now();
+        long toldAt = since;
         while (true) {
             if (stop == WriteStop.ASK && watch.seen().isWrittenSince(atStop)) {
                 return Step.AWAIT_STOP;
@@ -274,6 +276,10 @@ final class CutOverRun implements AutoCloseable {
             if (lacks != null) {
                 pause.check();
                 copy.throwFailure();
+                if (context.now() - toldAt > RunningCopy.REPORT_EVERY.toNanos()) {
+                    toldAt = context.now();
+                    steps.accept("Waiting for the last writes: " + CutOverProgress.of(copier.progress()));
+                }
             }
             Step next =
                     CutOverDecision.whileApplying(step, lacks, pause.pauses(), Duration.ofNanos(context.now() - since));
@@ -342,6 +348,7 @@ final class CutOverRun implements AutoCloseable {
             return Step.AWAIT_STOP;
         }
         failover.requireNone();
+        failover.requireSameAddress();
         copy.stopCopier();
         copier.throwFailure();
         if (stop != WriteStop.ASK) {

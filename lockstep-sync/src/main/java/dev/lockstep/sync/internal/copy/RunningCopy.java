@@ -49,7 +49,7 @@ public final class RunningCopy implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(RunningCopy.class);
     private static final long POLL_MILLIS = 20;
-    private static final Duration REPORT_EVERY = Duration.ofSeconds(5);
+    static final Duration REPORT_EVERY = Duration.ofSeconds(5);
 
     private final ServerAccess source;
     private final CopyContext context;

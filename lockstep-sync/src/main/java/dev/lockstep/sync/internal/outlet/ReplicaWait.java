@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.outlet;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Shard;
 import java.util.ArrayList;
@@ -11,6 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.regex.Pattern;
 
 /** Waits until the target's replicas hold what some connections have written to its primaries. Confined to one thread. */
 public final class ReplicaWait {
@@ -18,6 +20,7 @@ public final class ReplicaWait {
      * then also covers everything that the node had accepted before. */
 
     private static final String WAIT_MILLIS = "200";
+    private static final Pattern DEMOTED = Pattern.compile("(?i)(replica|slave) instances|UNBLOCKED");
 
     private final CopyContext context;
     private final List<TargetNode> primaries;
@@ -83,12 +86,26 @@ public final class ReplicaWait {
         boolean all = true;
         for (int i = 0; i < asked.size(); i++) {
             all &= !asked.get(i).isCompletedExceptionally()
-                    && asked.get(i).join() instanceof Reply.Count acknowledged
-                    && acknowledged.value() >= wanted.get(i);
+                    && holds(asked.get(i).join(), wanted.get(i), primaries.get(i));
         }
         asked.clear();
         wanted.clear();
         return all;
+    }
+
+    /** A service may refuse WAIT, which matters only if it shows replicas. */
+    private static boolean holds(Reply reply, int replicas, TargetNode primary) {
+        if (!(reply instanceof Reply.Failure failure)
+                || failure.isPassing()
+                || DEMOTED.matcher(failure.text()).find()) {
+            return reply.number(-1) >= replicas;
+        }
+        if (replicas > 0) {
+            throw new OperatorNeededException(
+                    primary.node() + " of the target has replicas, and answered WAIT with: " + failure.text()
+                            + ". Without WAIT a failover there could lose writes unseen; grant its user +wait");
+        }
+        return true;
     }
 
     /** Waits until the replicas hold everything written so far. */
