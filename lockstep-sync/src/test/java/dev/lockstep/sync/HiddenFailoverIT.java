@@ -15,6 +15,8 @@ import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Services whose failovers do not show as those of plain servers do. */
 @Tag("long")
@@ -77,23 +79,24 @@ class HiddenFailoverIT {
         }
     }
 
-    @Test
-    void aCutOverNoticesThatTheAddressHasMovedAwayFromItsOpenConnections() throws InterruptedException {
-        try (LocalDeployment former = LocalRedis.standalone().start();
+    @ParameterizedTest
+    @ValueSource(strings = {"source", "target"})
+    void aCutOverNoticesThatAnAddressHasMovedAwayFromItsOpenConnections(String side) throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment successor = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start();
-                LocalEndpoint address = LocalEndpoint.to(former.primary());
+                LocalEndpoint from = LocalEndpoint.to(source.primary());
                 // Such a target has no replicas to wait for.
-                LocalEndpoint service =
+                LocalEndpoint to =
                         LocalEndpoint.like(EndpointKind.PLAIN).refuse("WAIT").start(target.primary())) {
-            Copies.fill(former, "key:", 10, 10);
-            try (Sync sync = Copies.inStep(copy(address.uri(), service.uri()).writesStopped(true), BOUND)) {
+            Copies.fill(source, "key:", 10, 10);
+            try (Sync sync = Copies.inStep(copy(from.uri(), to.uri()).writesStopped(true), BOUND)) {
                 Proof moving = () -> {
-                    address.moveTo(successor.primary());
+                    (side.equals("source") ? from : to).moveTo(successor.primary());
                     return true;
                 };
                 assertThatThrownBy(() -> sync.cutOver(Duration.ZERO, moving, line -> {}))
-                        .hasMessageContaining("leads to another primary");
+                        .hasMessageContaining("of the " + side + " leads to another primary");
             }
         }
     }

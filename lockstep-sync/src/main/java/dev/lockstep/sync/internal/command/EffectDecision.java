@@ -129,7 +129,10 @@ public final class EffectDecision {
         }
         String reason = "the target does not know " + command.words();
         // Only keys of the selected database are read again at the source.
-        return otherDatabase(command, plain) < 0 ? new Effect.Unknown(plain, reason) : new Effect.Refused(reason);
+        return otherDatabase(command, plain) < 0
+                ? new Effect.Unknown(plain, reason)
+                : new Effect.Refused(reason
+                        + " to another database. Delete the target's keys lockstep:ck:*, and use --way key-by-key");
     }
 
     private static ReplicatedCommand known(CommandWords plain) {

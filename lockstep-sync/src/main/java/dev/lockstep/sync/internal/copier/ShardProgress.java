@@ -59,6 +59,9 @@ public final class ShardProgress {
         synchronized (this) {
             changed = next != phase;
             phase = next;
+            if (next == SyncProgress.Phase.FULL_COPY) {
+                samples.clear(); // the stream after it may have lower offsets, and would take long to reach these
+            }
             trouble = "";
             reportedEmptySource = false;
         }

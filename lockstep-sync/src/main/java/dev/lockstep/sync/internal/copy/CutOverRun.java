@@ -43,7 +43,7 @@ final class CutOverRun implements AutoCloseable {
     /** Is started only if nothing pauses the writes. */
     private final WriteWatch watch;
 
-    private final SourceFailover failover;
+    private final SentinelFailover failover;
 
     private int comparisons;
     private EarlyProof.@Nullable Comparison comparison;
@@ -87,13 +87,13 @@ final class CutOverRun implements AutoCloseable {
         this.handOver = handOver;
         this.watch = watch;
         this.atStop = watch.seen();
-        this.failover = new SourceFailover(copy.source());
+        this.failover = new SentinelFailover(copy.source());
     }
 
     CutOver run(Duration hold) throws InterruptedException {
         copy.awaitInStep(steps);
         new CutOverChecks(copy.source(), context.target(), context.options()).require(pause.pauses());
-        failover.requireSameAddress();
+        requireSameAddresses();
         try (watch;
                 failover) {
             if (stop == WriteStop.ASK) {
@@ -348,13 +348,18 @@ final class CutOverRun implements AutoCloseable {
             return Step.AWAIT_STOP;
         }
         failover.requireNone();
-        failover.requireSameAddress();
+        requireSameAddresses();
         copy.stopCopier();
         copier.throwFailure();
         if (stop != WriteStop.ASK) {
             pause.checkNow();
         }
         return CutOverDecision.afterEndOfCopy(stop, lacking.get(), writtenTo(), isHindered());
+    }
+
+    private void requireSameAddresses() throws InterruptedException {
+        MovedAddress.requireNone(copy.source(), "source");
+        MovedAddress.requireNone(context.target(), "target");
     }
 
     private CutOver handOver(Duration hold) throws InterruptedException {

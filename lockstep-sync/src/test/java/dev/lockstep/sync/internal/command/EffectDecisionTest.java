@@ -209,8 +209,11 @@ class EffectDecisionTest {
     @Test
     void what_goes_to_another_database_is_not_read_in_this_one() {
         TargetShape renamed = new TargetShape(false, 16, EnumSet.of(MOVE, COPY));
-        assertThat(text(decide("MOVE k 1", renamed))).isEqualTo("refused: the target does not know MOVE");
-        assertThat(text(decide("COPY k l DB 1", renamed))).isEqualTo("refused: the target does not know COPY");
+        assertThat(text(decide("MOVE k 1", renamed)))
+                .startsWith("refused: the target does not know MOVE to another database");
+        assertThat(text(decide("COPY k l DB 1", renamed)))
+                .startsWith("refused: the target does not know COPY to another database")
+                .endsWith("--way key-by-key");
         assertThat(text(decide("COPY k l", renamed))).isEqualTo("read, or else: the target does not know COPY");
     }
 

@@ -34,6 +34,15 @@ class ShardProgressTest {
     }));
 
     @Test
+    void whatWaitedInTheStreamBeforeAFullCopyIsNoLagAfterIt() {
+        progress.stream(900, 900, 1_000, 1);
+        nanos += 60_000_000_000L;
+        progress.phase(ShardRecord.Phase.COPY);
+        progress.phase(ShardRecord.Phase.CATCH_UP);
+        assertThat(progress.stream(10, 10, 20, 1)).isZero();
+    }
+
+    @Test
     void aListenerHearsOfChanges() {
         progress.phase(ShardRecord.Phase.COPY);
         progress.phase(ShardRecord.Phase.COPY);

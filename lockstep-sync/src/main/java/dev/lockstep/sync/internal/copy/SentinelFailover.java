@@ -10,19 +10,16 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.internal.InfoText;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
-/** Calls a cut-over off if its source has a second primary. Confined to one thread. */
-final class SourceFailover implements AutoCloseable {
+/** Calls a cut-over off while the sentinels of its source replace the primary. Confined to one thread. */
+final class SentinelFailover implements AutoCloseable {
     /* Sentinels promote the replica first, and demote the former primary up to ten seconds later. Both take writes meanwhile, and a
-     * cut-over pauses or watches only one. That one shows nothing of the failover, so the sentinels and the other nodes are asked.
-     *
-     * Likewise a service may move its address to a new primary, and leave the connections to the former one open. */
+     * cut-over pauses or watches only one. That one shows nothing of the failover, so the sentinels and the other nodes are asked. */
 
     private static final CommandWords ROLE = CommandWords.of("INFO", "replication");
 
@@ -30,7 +27,7 @@ final class SourceFailover implements AutoCloseable {
     private final Sentinels sentinels = new Sentinels();
     private final List<ServerConnection> nodes = new ArrayList<>();
 
-    SourceFailover(ServerAccess source) {
+    SentinelFailover(ServerAccess source) {
         this.source = source;
     }
 
@@ -81,27 +78,6 @@ final class SourceFailover implements AutoCloseable {
         }
         if (primaries.size() > 1) {
             throw underWay(primaries + " all take writes");
-        }
-    }
-
-    /** Checks that a client which connects now reaches the server that is copied. Takes a few round trips. */
-    void requireSameAddress() throws InterruptedException {
-        Node copied = source.shards().get(0).primary();
-        if (source.deployment().mode() != Deployment.Mode.STANDALONE || copied == null || copied.runId() == null) {
-            return;
-        }
-        try (ServerConnection fresh = source.probe(copied.address())) {
-            InfoText info = fresh.ask("INFO").info();
-            if ("master".equals(info.field("role")) && !copied.runId().equals(info.field("run_id"))) {
-                throw new SyncException(copied.address() + " of the source leads to another primary than the one that"
-                        + " is copied, which may have later writes. Do not switch the application. Restart sync, so that"
-                        + " it follows the address, and cut over again");
-            }
-        } catch (RetryLaterException e) {
-            throw new SyncException(
-                    "It could not be checked where the source's address leads: " + e.getMessage()
-                            + ". The source takes writes again; start the cut-over again",
-                    e);
         }
     }
 
