@@ -118,8 +118,8 @@ public final class Sync implements AutoCloseable {
      * before it, and {@link #close} removes those own keys that do not disturb the application.
      *
      * <p>If a step fails, or this thread is interrupted, the source accepts writes again: at once, or within 10 s at a primary that
-     * cannot be reached, or whose pause another client may share. The copy continues unless it has ended. If this process dies meanwhile, the source accepts writes again
-     * within 10 s, or after {@code hold} if that had begun. After a success only {@link #close} is left to do.
+     * cannot be reached, or whose pause another client may share. The copy continues unless it has ended. If this process dies meanwhile,
+     * the source accepts writes again within 10 s, or after {@code hold} if that had begun. After a success only {@link #close} is left to do.
      *
      * @param hold how long the source's writes stay paused afterwards; at least 10 s
      * @param steps receives a line for the user at each step

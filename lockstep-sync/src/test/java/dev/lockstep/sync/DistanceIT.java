@@ -57,7 +57,8 @@ class DistanceIT {
                     count("new too:" + round, "600000");
                     Thread.sleep(10);
                 }
-                // A counter that has begun anew in the target would expire, and so hide that it differed.
+                // If the target has restarted a counter from zero, the comparison must see that before the counter
+                // expires.
                 IntStream.range(0, RENEWED).forEach(i -> writer.send("PERSIST", "renewed:" + i));
                 writer.flush();
                 running.complete(null);

@@ -29,7 +29,7 @@ class FenceIT {
     @TempDir
     Path spool;
 
-    /** A network that keeps the first request with the word "late" until it is told to deliver it. */
+    /** A proxy that holds back the first request with the word "late" until the test releases it. */
     private static final class Hang implements AutoCloseable {
         private final CompletableFuture<Void> holds = new CompletableFuture<>();
         private final CompletableFuture<Void> delivers = new CompletableFuture<>();

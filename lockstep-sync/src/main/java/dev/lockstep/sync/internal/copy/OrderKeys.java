@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
 final class OrderKeys implements AutoCloseable {
     /* Both keys expire unless their writers renew them. So each side notices that the other has died, and nothing is left behind. */
 
-    static final Duration ORDER_LIFE = Duration.ofSeconds(5);
-    static final Duration REPORT_LIFE = Duration.ofSeconds(15);
+    private static final Duration ORDER_LIFE = Duration.ofSeconds(5);
+    private static final Duration REPORT_LIFE = Duration.ofSeconds(15);
     /** Long enough for a sender that was cut off from the target to learn the end. */
     private static final Duration FINAL_REPORT_LIFE = Duration.ofMinutes(2);
 

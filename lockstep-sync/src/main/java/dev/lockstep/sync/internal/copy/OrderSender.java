@@ -83,15 +83,17 @@ public final class OrderSender implements AutoCloseable {
         }
         Optional<CutOverMark> mark = markOfCopy();
         List<String> others = CopyRegister.read(keys.node()).besides(own);
-        throw new SyncException("No sync copies to this target"
-                + (own.isNamed() ? " under the name '" + own.name() + "'" : others.isEmpty() ? "" : " without a name")
-                + (mark.isPresent()
-                        ? ": a cut-over has ended the copy already, at "
-                                + mark.get().time()
-                        : others.isEmpty()
-                                ? ". Start sync, leave it running, and give the order again with the same --to"
-                                        + (own.isNamed() ? " and --copy-name" : "")
-                                : ". It has the copies " + others + "; choose one with --copy-name"));
+        String which = own.isNamed() ? " under the name '" + own.name() + "'" : "";
+        String seen = "No sync copies to this target" + (own.isNamed() || others.isEmpty() ? which : " without a name");
+        if (mark.isPresent()) {
+            throw new SyncException(seen + ": a cut-over has ended the copy already, at "
+                    + mark.get().time());
+        }
+        if (!others.isEmpty()) {
+            throw new SyncException(seen + ". It has the copies " + others + "; choose one with --copy-name");
+        }
+        throw new SyncException(seen + ". Start sync, leave it running, and give the order again with the same --to"
+                + (own.isNamed() ? " and --copy-name" : ""));
     }
 
     private Optional<CutOverMark> markOfCopy() throws RetryLaterException, InterruptedException {

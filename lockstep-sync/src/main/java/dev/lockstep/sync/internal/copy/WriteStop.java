@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.copy;
 
 /** How a cut-over ends the writes to the source. */
-public enum WriteStop {
+enum WriteStop {
     /** The cut-over pauses them, by {@code CLIENT PAUSE}. */
     PAUSE,
     /** The operator has stopped the writers already. A write calls the cut-over off. */

@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.copy;
 
+import dev.lockstep.sync.internal.server.ClientLine;
 import dev.lockstep.sync.internal.source.WriteCounts;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -33,7 +33,7 @@ record Writers(List<String> commands, List<String> clients) {
                 commands.stream().filter(name -> !WriteCounts.isPoll(name)).toList();
         List<String> suspects = certain.isEmpty() ? commands : certain;
         List<String> named = clients.stream()
-                .map(Writers::fields)
+                .map(ClientLine::fields)
                 .filter(client -> mayWrite(client, suspects, within))
                 .map(Writers::name)
                 .toList();
@@ -50,24 +50,13 @@ record Writers(List<String> commands, List<String> clients) {
     /** A warning of the clients that may only rest between two writes, after a blank; empty if there are none. */
     String stillConnected() {
         List<String> named = clients.stream()
-                .map(Writers::fields)
+                .map(ClientLine::fields)
                 .filter(client -> !WriteCounts.isPoll(client.getOrDefault("cmd", "")))
                 .filter(client -> mayWrite(client, List.of(), Duration.ofDays(1)))
                 .map(Writers::name)
                 .toList();
         return list(
                 "Warning: what these clients write later is lost. They have written, and are still connected", named);
-    }
-
-    private static Map<String, String> fields(String client) {
-        Map<String, String> fields = new HashMap<>();
-        for (String field : client.split(" ", -1)) {
-            int equals = field.indexOf('=');
-            if (equals > 0) {
-                fields.put(field.substring(0, equals), field.substring(equals + 1));
-            }
-        }
-        return fields;
     }
 
     private static boolean mayWrite(Map<String, String> client, List<String> suspects, Duration within) {

@@ -1,17 +1,18 @@
 package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.server.ClientLine;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps the target from executing what a former writer has sent: a process that has lost the lease, or connections that this process
@@ -129,8 +130,9 @@ public final class Fence {
         boolean mayKill = replies.get(1) instanceof Reply.Count;
         List<CommandWords> kills = new ArrayList<>();
         for (String line : String.valueOf(replies.get(0).string()).split("\n", -1)) {
-            String name = field(line, "name=");
-            String id = field(line, "id=");
+            Map<String, String> client = ClientLine.fields(line);
+            String name = client.get("name");
+            String id = client.get("id");
             showsNames |= ownName.equals(name);
             if (name != null && id != null && ownership.isOfThisCopy(name) && !open.contains(name)) {
                 kills.add(kill(id));
@@ -152,16 +154,6 @@ public final class Fence {
 
     private static CommandWords kill(String id) {
         return CommandWords.of("CLIENT", "KILL", "ID", id);
-    }
-
-    /** The value after {@code name}, such as {@code id=}, in a line of CLIENT LIST. */
-    private static @Nullable String field(String line, String name) {
-        for (String word : line.split(" ", -1)) {
-            if (word.startsWith(name)) {
-                return word.substring(name.length());
-            }
-        }
-        return null;
     }
 
     /** The keys of the fence, which must stay in database 0. */

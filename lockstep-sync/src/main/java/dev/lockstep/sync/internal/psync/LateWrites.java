@@ -15,9 +15,9 @@ import org.slf4j.LoggerFactory;
 /** Puts keys in doubt that expired in the target before a write reached them. Only a far copy does so. Confined to one thread. */
 final class LateWrites {
     /* The source may write to a key in its last millisecond. No lag is short enough for that, and no reply shows it: INCR and
-     * PEXPIREAT succeed on a key that begins anew. Near by that is rare, and over a distance it is not. So a far copy remembers the
-     * times that it has written. The source replicates a deletion before it writes to a key that has expired. So a write without one
-     * has found the key at the source, and may have missed it in the target if its time has passed. */
+     * PEXPIREAT succeed, because the target creates the key again. That is rare with a near target, and common with a far one. So a far
+     * copy remembers the times that it has written. The source replicates a deletion before it writes to a key that has expired. So a
+     * write without one has found the key at the source, and may have missed it in the target if its time has passed. */
 
     private static final Logger LOG = LoggerFactory.getLogger(LateWrites.class);
 

@@ -71,7 +71,7 @@ final class SnapshotChecks {
     /**
      * Waits until the other shards have been checked too.
      *
-     * @param awaiting is told, again and again, what a long wait is for
+     * @param awaiting during a long wait, this method repeatedly tells it which shards it waits for
      */
     void awaitOtherShards(Consumer<String> awaiting) throws RetryLaterException, InterruptedException {
         long since = context.now();
