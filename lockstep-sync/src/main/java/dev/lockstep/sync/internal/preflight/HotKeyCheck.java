@@ -159,9 +159,7 @@ final class HotKeyCheck {
     }
 
     private static Finding unchecked(String why) {
-        return new Finding(
-                Weight.WARNING,
-                "sync could not look for large keys that change often: " + why,
-                "The copy names such keys in its log");
+        return Finding.unchecked(
+                "sync could not look for large keys that change often: " + why, "The copy names such keys in its log");
     }
 }
