@@ -381,7 +381,7 @@ final class CutOverRun implements AutoCloseable {
         WriteWatch.Seen seen = watch.look();
         CutOverDecision.afterHandOverInQuiet(writtenTo(seen));
         report();
-        steps.accept(seen.quiet().describe() + mayWriteAgain);
+        steps.accept(seen.describe() + mayWriteAgain);
         return new CutOver(true, withoutWrites(), Duration.ZERO);
     }
 

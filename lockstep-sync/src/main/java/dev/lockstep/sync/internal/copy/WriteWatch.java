@@ -50,6 +50,14 @@ final class WriteWatch implements AutoCloseable {
         boolean isQuietSince(Seen before) {
             return trouble == null && !isWrittenSince(before);
         }
+
+        /** How long the source has been quiet, with a warning if the last reading failed. */
+        String describe() {
+            return trouble == null
+                    ? quiet.describe()
+                    : quiet.describe() + " The last count of its writes failed: " + trouble
+                            + ". The target lacks any write since the count before; compare the two before you switch.";
+        }
     }
 
     private final ServerAccess source;

@@ -1,0 +1,19 @@
+package dev.lockstep.sync.internal.copy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class WriteWatchSeenTest {
+
+    @Test
+    void theDescriptionWarnsOnlyIfTheLastReadingFailed() {
+        Quiet.State quiet = new Quiet(0, Duration.ofSeconds(1)).state();
+
+        assertThat(new WriteWatch.Seen(quiet, List.of(), null, null).describe()).isEqualTo(quiet.describe());
+        assertThat(new WriteWatch.Seen(quiet, List.of(), null, "no answer").describe())
+                .contains("The last count of its writes failed: no answer");
+    }
+}
