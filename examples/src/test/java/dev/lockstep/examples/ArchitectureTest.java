@@ -85,7 +85,7 @@ class ArchitectureTest {
     private static final String DRILLS = "The drills do not name each other: `client`, `copy`, `database`.";
     private static final DescribedPredicate<JavaClass> DRILL_WORDS = wordsOf("dev.lockstep.drill");
     private static final String SYNC_API = "Sync SyncSettings SyncListener SyncProgress SyncException SyncMeters"
-            + " Preflight Proof CutOver CutOverOrder CutOverListener OrderedCutOver Way Existing Verify VerifyListener VerifyProgress VerifyResult Difference Part"
+            + " Preflight Proof CutOver CutOverOrder CutOverListener OrderedCutOver Way Member Existing Verify VerifyListener VerifyProgress VerifyResult Difference Part"
             + " Load LoadListener LoadResult Backup BackupListener BackupListing BackupState Restore FileCheck FolderCheck";
 
     private static final Map<String, Runnable> RULES = rules();

@@ -56,6 +56,15 @@ public final class SyncSettings {
     }
 
     /**
+     * Makes this process one of several that share the slots of a cluster. All need the same settings otherwise, except for the spool
+     * and the limits, which count for each. Only a {@link CutOverOrder} can cut such a copy over. {@link Member#ONLY} if not set.
+     */
+    public SyncSettings member(Member member) {
+        Objects.requireNonNull(member);
+        return with(next -> next.member = member);
+    }
+
+    /**
      * What happens to the keys that the target already has. If not set, they are replaced as with {@link Existing#REPLACE}, but an
      * empty source does not empty the target: see {@link SyncListener#sourceIsEmpty}.
      */

@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.key.Glob;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyMap;
 import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.internal.KeySlot;
@@ -12,6 +13,7 @@ import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
@@ -30,13 +32,15 @@ import org.jspecify.annotations.Nullable;
  * @param keys by their names at the source
  * @param own the keys that the copy keeps for itself, which tell whether it shares the target
  * @param spared keys of the source that are left out because the files of another server have them; null if there are none
+ * @param share the slots that the keys have at the source, if others take the rest; null for all. Must not be changed
  */
 public record Selection(
         Set<Integer> databases,
         KeyFilter keys,
         KeyMap map,
         OwnKeys own,
-        @Nullable Predicate<DatabaseKey> spared) {
+        @Nullable Predicate<DatabaseKey> spared,
+        @Nullable BitSet share) {
 
     public static final Selection ALL = new Selection(Set.of(), KeyFilter.ALL);
     private static final List<Glob> EVERY = List.of(new Glob("*"));
@@ -54,26 +58,46 @@ public record Selection(
     }
 
     public Selection(Set<Integer> databases, KeyFilter keys, KeyMap map, OwnKeys own) {
-        this(databases, keys, map, own, null);
+        this(databases, keys, map, own, null, null);
     }
 
     /** The same selection without these keys of the source. It cannot be stored in a target. */
     public Selection sparing(Predicate<DatabaseKey> atSource) {
-        return new Selection(databases, keys, map, own, atSource);
+        return new Selection(databases, keys, map, own, atSource, share);
+    }
+
+    /** The same selection, in those of its slots that are among these. The target does not store that. */
+    public Selection inSlots(BitSet atSource) {
+        BitSet both = slots();
+        both.and(atSource);
+        return new Selection(databases, keys, map, own, spared, both.cardinality() == KeySlot.COUNT ? null : both);
+    }
+
+    /** The slots of the source whose keys it may take, as a new set. */
+    public BitSet slots() {
+        return share == null ? SlotSets.all() : (BitSet) share.clone();
+    }
+
+    public boolean hasSourceSlot(int slot) {
+        return share == null || share.get(slot);
     }
 
     /** The same selection, whose keys may get private names at the target. */
     public Selection with(Staging staging) {
-        return new Selection(databases, keys, map.with(staging), own, spared);
+        return new Selection(databases, keys, map.with(staging), own, spared, share);
     }
 
     public boolean isAll() {
-        return databases.isEmpty() && hasWholeDatabases() && map.isNone();
+        return share == null && isAllInItsSlots();
+    }
+
+    private boolean isAllInItsSlots() {
+        return databases.isEmpty() && keys.isAll() && spared == null && map.isNone();
     }
 
     /** Whether it takes every key of the databases that it takes. */
     boolean hasWholeDatabases() {
-        return keys.isAll() && spared == null;
+        return keys.isAll() && spared == null && share == null;
     }
 
     public boolean hasDatabase(int database) {
@@ -84,6 +108,7 @@ public record Selection(
 
     public boolean takes(int database, byte[] key) {
         return matches(database, key)
+                && (share == null || share.get(sourceSlot(key)))
                 && (spared == null
                         || atSource(DatabaseKey.of(database, key)).stream().noneMatch(spared));
     }
@@ -108,12 +133,15 @@ public record Selection(
 
     /** Whether the key at this place is selected. */
     public boolean takes(int database, CommandWords words, int place) {
-        return (hasWholeDatabases() && map.isNone()) ? hasDatabase(database) : takes(database, words.bytes(place));
+        if (keys.isAll() && spared == null && map.isNone()) {
+            return hasDatabase(database) && (share == null || share.get(words.slot(place)));
+        }
+        return takes(database, words.bytes(place));
     }
 
     /** The same keys, under the source's databases and names. */
     public Selection atSource() {
-        return new Selection(databases, keys);
+        return new Selection(databases, keys, KeyMap.NONE, OwnKeys.UNNAMED, null, share);
     }
 
     public boolean hasSourceDatabase(int database) {
@@ -122,6 +150,7 @@ public record Selection(
 
     public boolean takesAtSource(DatabaseKey key) {
         return hasSourceDatabase(key.database())
+                && (share == null || share.get(KeySlot.of(key.bytes())))
                 && (spared == null || !spared.test(key))
                 && (map.isNone() ? matchesPatterns(key.bytes()) && !key.isOwn() : takesName(key.bytes()));
     }
@@ -285,7 +314,7 @@ public record Selection(
     /** Differs whenever the selection does, so the target stores it. Messages show it too. */
     @Override
     public String toString() {
-        return isAll()
+        return isAllInItsSlots()
                 ? "everything"
                 : ("databases="
                         + (databases.isEmpty()

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.Existing;
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.SyncListener;
 import dev.lockstep.sync.Way;
 import dev.lockstep.sync.internal.command.Selection;
@@ -42,6 +43,7 @@ public final class CopyOptions implements Cloneable {
     public Instant overwritesCutOver = Instant.EPOCH;
 
     public Set<Loss> losses = Set.of();
+    public Member member = Member.ONLY;
     public Way way = Way.AUTO;
     public PsyncName psync = PsyncName.USUAL;
 
@@ -68,6 +70,7 @@ public final class CopyOptions implements Cloneable {
     public Path spoolFolder(Deployment source, Deployment target) {
         CRC32C names = new CRC32C();
         String copy = selection.own().isNamed() ? " " + selection.own().name() : "";
+        copy += member.isOnly() ? "" : " " + member;
         names.update((DeploymentIdentity.asTyped(source) + " " + DeploymentIdentity.asTyped(target) + copy)
                 .getBytes(StandardCharsets.UTF_8));
         return spool.resolve(Long.toHexString(names.getValue()));
