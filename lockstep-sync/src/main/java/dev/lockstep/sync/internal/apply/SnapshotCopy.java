@@ -137,6 +137,11 @@ public final class SnapshotCopy {
         return splitter.facts();
     }
 
+    /** Whether the key that the {@link Watch} is told of has an expiry time. */
+    public boolean keyExpires() {
+        return splitter.expireAt() >= 0;
+    }
+
     /** How many keys have been read. */
     public long keys() {
         return keys;

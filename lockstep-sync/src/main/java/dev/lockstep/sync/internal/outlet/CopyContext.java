@@ -36,6 +36,7 @@ public final class CopyContext {
     private final TouchedKeys touched = new TouchedKeys();
     private final StuckKeys stuckKeys = new StuckKeys();
     private final PendingWipe wipe = new PendingWipe();
+    private final FormerKeys formerKeys = new FormerKeys();
     private final CopyOptions options;
     private final Throttle throttle;
     private final Consumer<String> leftOut;
@@ -183,6 +184,10 @@ public final class CopyContext {
 
     public PendingWipe wipe() {
         return wipe;
+    }
+
+    public FormerKeys formerKeys() {
+        return formerKeys;
     }
 
     public StuckKeys stuckKeys() {

@@ -62,10 +62,18 @@ public final class KeyWalk {
         this.step = step;
         this.owned = primaries.isSharded() ? slotsOfEach(primaries) : Map.of();
         for (Place place : places(expiring)) {
-            if ((only < 0 || place.database() == only) && selection.hasDatabase(place.database())) {
+            if ((only < 0 || place.database() == only)
+                    && selection.hasDatabase(place.database())
+                    && mayHaveKeys(place.primary())) {
                 left.add(place);
             }
         }
+    }
+
+    /** A key that is not renamed has the same slot on both sides. */
+    private boolean mayHaveKeys(TargetNode primary) {
+        BitSet ofNode = owned.get(primary);
+        return ofNode == null || selection.map().renames() || ofNode.intersects(slots);
     }
 
     /** @throws RetryLaterException if a walk could not begin, because a slot of this sharded target is open */

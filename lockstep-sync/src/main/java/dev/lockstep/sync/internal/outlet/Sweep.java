@@ -4,10 +4,12 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyHashes;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.spool.KeyList;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
 import io.netty.buffer.ByteBuf;
@@ -16,7 +18,10 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
@@ -28,6 +33,7 @@ import org.jspecify.annotations.Nullable;
 public final class Sweep {
 
     private static final int FEW_PAGES = 100;
+    private static final int PAGE_KEYS = 1_000;
     private static final byte[] UNLINK = ascii("UNLINK");
     private static final byte[] PEXPIREAT = ascii("PEXPIREAT");
 
@@ -63,6 +69,40 @@ public final class Sweep {
                     remove(primary, keys);
                 })
                 .run();
+    }
+
+    /** As {@link #allBut(KeyHashes)}, but scans only if this list of the target's keys is not complete. */
+    public void allBut(KeyHashes present, KeyList known) throws RetryLaterException, InterruptedException {
+        Map<TargetNode, List<byte[]>> page = new HashMap<>();
+        int most = primaries.distance().batch(PAGE_KEYS);
+        int database = 0;
+        int count = 0;
+        for (Iterator<DatabaseKey> keys = known.keys(); keys.hasNext(); ) {
+            DatabaseKey key = keys.next();
+            if (present.lacks(key.database(), key.name().duplicate())) {
+                if (key.database() != database || ++count % most == 0) {
+                    removeAndClear(page, database);
+                    database = key.database();
+                }
+                byte[] name = key.bytes();
+                page.computeIfAbsent(primaries.of(KeySlot.of(name)), primary -> new ArrayList<>())
+                        .add(name);
+            }
+        }
+        removeAndClear(page, database);
+        if (!known.isComplete()) {
+            allBut(present);
+        }
+    }
+
+    private static void removeAndClear(Map<TargetNode, List<byte[]>> page, int database)
+            throws RetryLaterException, InterruptedException {
+        for (Map.Entry<TargetNode, List<byte[]>> each : page.entrySet()) {
+            each.getKey().connection().enter(database);
+            remove(each.getKey(), each.getValue());
+            each.getKey().connection().leave(database);
+        }
+        page.clear();
     }
 
     /** How many keys the target has, and how many of them {@link #allBut} would remove. */

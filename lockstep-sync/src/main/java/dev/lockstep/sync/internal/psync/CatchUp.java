@@ -8,7 +8,6 @@ import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ExpiryGrace;
-import dev.lockstep.sync.internal.outlet.KeyWalk;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.psync.LiveDecision.Stage;
@@ -43,6 +42,7 @@ final class CatchUp implements StreamCopy.Inspector {
     private final Planner planner;
     private final KeysInDoubt doubts;
     private final LateWrites lateWrites;
+    private final ExpiringKeys expiring;
     private final CopySession session;
     private final Generation generation;
     private final CopyContext context;
@@ -65,6 +65,7 @@ final class CatchUp implements StreamCopy.Inspector {
             Planner planner,
             KeysInDoubt doubts,
             LateWrites lateWrites,
+            ExpiringKeys expiring,
             CopySession session,
             Generation generation) {
         this.session = session;
@@ -72,6 +73,7 @@ final class CatchUp implements StreamCopy.Inspector {
         this.planner = planner;
         this.doubts = doubts;
         this.lateWrites = lateWrites;
+        this.expiring = expiring;
         this.generation = generation;
         this.context = session.context();
         if (recordWriter.phase() == ShardRecord.Phase.CATCH_UP) {
@@ -92,6 +94,7 @@ final class CatchUp implements StreamCopy.Inspector {
 
     @Override
     public void inspect(List<Unit> units) throws RetryLaterException, InterruptedException {
+        expiring.follow(units);
         if (stage == Stage.RESTORING) {
             units.forEach(this::noteRenamed);
         }
@@ -149,6 +152,7 @@ final class CatchUp implements StreamCopy.Inspector {
             }
             if (!more) {
                 pages = null;
+                expiring.close();
                 othersHaveGrace = false;
                 stage = Stage.REPAIRING;
             }
@@ -158,6 +162,7 @@ final class CatchUp implements StreamCopy.Inspector {
     /** Restores the true expiry times once more, because keys with grace have come from another shard. */
     void restoreTimesAgain() {
         othersHaveGrace = true;
+        expiring.close();
         stage = Stage.DELAYING;
         pages = null;
     }
@@ -192,14 +197,36 @@ final class CatchUp implements StreamCopy.Inspector {
         if (withGrace != null && !needsScan) {
             return removal(withGrace)::page;
         }
-        KeyWalk walk = session.sweep().times(this::trueTime);
+        Pages all = expiring.isComplete() ? new ListedPages() : scan();
         return () -> {
-            boolean more = walk.page();
+            boolean more = all.page();
             if (!more && needsScan) {
                 lateWrites.scanned();
             }
             return more;
         };
+    }
+
+    private Pages scan() throws RetryLaterException, InterruptedException {
+        return session.sweep().times(this::trueTime)::page;
+    }
+
+    /** The keys that the copy has listed since its snapshot, or those of a scan if that list is given up before its end. */
+    private final class ListedPages implements Pages {
+        private final GraceRemoval listed =
+                new GraceRemoval(session.primaries(), expiring.keys(), CatchUp.this::trueTime);
+        private @Nullable Pages scan;
+
+        @Override
+        public boolean page() throws RetryLaterException, InterruptedException {
+            if (expiring.isComplete()) {
+                return listed.page() || !expiring.isComplete();
+            }
+            if (scan == null) {
+                scan = scan();
+            }
+            return scan.page();
+        }
     }
 
     private GraceRemoval removal(Collection<DatabaseKey> keys) {

@@ -11,12 +11,13 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /** Restores the true expiry times of a known set of keys, page by page, on all nodes at once. Confined to one thread. */
 final class GraceRemoval {
@@ -26,24 +27,39 @@ final class GraceRemoval {
 
     private final TargetNodes primaries;
     private final Sweep.Times written;
-    private final ArrayDeque<DatabaseKey> left = new ArrayDeque<>();
+    private final Iterator<DatabaseKey> left;
+
+    /** The first key of the next page; null if there is none. */
+    private @Nullable DatabaseKey next;
 
     GraceRemoval(TargetNodes primaries, Collection<DatabaseKey> keys, Sweep.Times written) {
+        this(
+                primaries,
+                keys.stream()
+                        .sorted(Comparator.comparingInt(DatabaseKey::database))
+                        .toList()
+                        .iterator(),
+                written);
+    }
+
+    GraceRemoval(TargetNodes primaries, Iterator<DatabaseKey> keys, Sweep.Times written) {
         this.primaries = primaries;
         this.written = written;
-        keys.stream().sorted(Comparator.comparingInt(DatabaseKey::database)).forEach(left::add);
+        this.left = keys;
+        this.next = keys.hasNext() ? keys.next() : null;
     }
 
     /** Handles the next page, whose keys are of one database; false if it was the last. */
     boolean page() throws RetryLaterException, InterruptedException {
-        if (left.isEmpty()) {
+        if (next == null) {
             return false;
         }
-        int database = left.element().database();
+        int database = next.database();
         int most = primaries.distance().batch(PAGE);
         List<byte[]> keys = new ArrayList<>();
-        while (keys.size() < most && !left.isEmpty() && left.element().database() == database) {
-            keys.add(left.remove().bytes());
+        while (keys.size() < most && next != null && next.database() == database) {
+            keys.add(next.bytes());
+            next = left.hasNext() ? left.next() : null;
         }
         ServerConnection first = primaries.of(0).connection(); // only a single node has several databases
         first.enter(database);
@@ -63,7 +79,7 @@ final class GraceRemoval {
             nodeOf(keys.get(i)).await(changed.get(i), PEXPIREAT);
         }
         first.leave(database);
-        return !left.isEmpty();
+        return next != null;
     }
 
     private ServerConnection nodeOf(byte[] key) {

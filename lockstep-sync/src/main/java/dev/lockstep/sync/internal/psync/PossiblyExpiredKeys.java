@@ -299,7 +299,7 @@ final class PossiblyExpiredKeys {
         }
     }
 
-    private static boolean setsTime(ReplicatedCommand command, CommandWords words) {
+    static boolean setsTime(ReplicatedCommand command, CommandWords words) {
         return switch (command) {
             case EXPIRE, PEXPIRE, EXPIREAT, PEXPIREAT, SETEX, PSETEX, GETEX, RESTORE, RESTORE_ASKING, MSETEX -> true;
             case SET -> words.count() > 3;

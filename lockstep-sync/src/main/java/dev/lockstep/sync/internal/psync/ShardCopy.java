@@ -258,22 +258,22 @@ final class ShardCopy extends CopyThread {
                 stored,
                 applied.values().stream().mapToLong(Long::longValue).max().orElse(-1));
         Generation generation = resumed.generation();
-        ShardFullCopy full = new ShardFullCopy(session, generation);
-        if (resumed.how().startsOver()) {
-            if (takeover != null) {
-                takeover.checkSlotsStable();
+        try (ShardFullCopy full = new ShardFullCopy(session, generation)) {
+            if (resumed.how().startsOver()) {
+                if (takeover != null) {
+                    takeover.checkSlotsStable();
+                }
+                full.announce();
+                check(session, generation, stored);
+                full.begin(recordWriter, doubts);
+                expiries.clear();
+            } else {
+                barrier.follows(shardNumber, () -> source.isStreaming() || source.isSpoolFull());
             }
-            check(session, generation, stored);
-            full.begin(recordWriter, doubts);
-            expiries.clear();
-        } else {
-            barrier.follows(shardNumber, () -> source.isStreaming() || source.isSpoolFull());
-        }
-        source.use(generation);
-        if (gate != null) {
-            gate.setGeneration(generation);
-        }
-        try {
+            source.use(generation);
+            if (gate != null) {
+                gate.setGeneration(generation);
+            }
             if (recordWriter.phase() == ShardRecord.Phase.COPY) {
                 if (gate == null || takeover != null) {
                     full.run(recordWriter, gate == null ? null : ownedSlots());
@@ -284,7 +284,8 @@ final class ShardCopy extends CopyThread {
                 }
             }
             forbidInterrupt();
-            new StreamFollower(session, recordWriter, generation, gate, followerOwner).run(doubts, expiries);
+            new StreamFollower(session, recordWriter, generation, gate, followerOwner)
+                    .run(doubts, expiries, full.expiring());
         } catch (IOException e) {
             throw session.unreadable(generation, e);
         }

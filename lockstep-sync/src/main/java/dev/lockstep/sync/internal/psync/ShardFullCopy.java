@@ -6,12 +6,14 @@ import dev.lockstep.sync.internal.apply.SnapshotKeys;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyHashes;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.FormerKeys;
 import dev.lockstep.sync.internal.outlet.Libraries;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.SharedLibraries;
 import dev.lockstep.sync.internal.outlet.TargetRefusedException;
 import dev.lockstep.sync.internal.rdb.ModuleData;
 import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.sync.internal.spool.KeyList;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
 import dev.lockstep.sync.internal.spool.StreamStart;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
@@ -28,18 +30,27 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Copies the snapshot of one source shard, and removes the target's keys that the snapshot lacks. Confined to one thread. */
-final class ShardFullCopy {
+final class ShardFullCopy implements AutoCloseable {
 
     private static final long MARK_EVERY = TimeUnit.SECONDS.toNanos(2);
 
     private final Generation generation;
     private final CopySession session;
     private final CopyContext context;
+    private final ExpiringKeys expiring;
+    private FormerKeys.@Nullable Request former;
+    private boolean hasListed;
 
     ShardFullCopy(CopySession session, Generation generation) {
         this.session = session;
         this.generation = generation;
         this.context = session.context();
+        this.expiring = new ExpiringKeys(session, generation.newKeyList("expiring"));
+    }
+
+    /** Call it before the shard waits for the others, so that one scan of the target serves them all. */
+    void announce() {
+        former = context.formerKeys().request(session.slots().get(), generation.newKeyList("former"));
     }
 
     /** Records in the target that a new full copy has begun. The snapshot must have passed the {@link SnapshotChecks}. */
@@ -61,8 +72,8 @@ final class ShardFullCopy {
         session.store().watch(begun).write();
         recordWriter.write(begun);
         doubts.forgetAll();
-        DoubtStore former = session.doubtStore();
-        former.forget(former.read());
+        DoubtStore stored = session.doubtStore();
+        stored.forget(stored.read());
         session.replicated().await();
     }
 
@@ -89,23 +100,28 @@ final class ShardFullCopy {
                 context.selection(),
                 context.losses(),
                 context.leftOut());
+        KeyList before = formerKeys();
         // An empty target will have no keys to remove.
-        Observer observer = new Observer(
-                copy,
-                snapshot,
-                recordWriter,
-                ownSlots,
-                session.sweep().findsNothing() ? null : context.newBoundedKeySet());
+        boolean isEmpty = before != null && before.isComplete()
+                ? before.isEmpty()
+                : session.sweep().findsNothing();
+        // The only shard of a source finds its keys with one scan, and needs no list.
+        hasListed = session.slots().get().equals(ownSlots);
+        Observer observer =
+                new Observer(copy, snapshot, recordWriter, ownSlots, isEmpty ? null : context.newBoundedKeySet());
         copyFrom(copy, snapshot, record.copiedTo(), observer);
         copy.facts().leftOut().forEach(type -> context.leftOut().accept(ModuleData.leftOut(type)));
         session.progress().snapshot(snapshot.length(), snapshot.length(), copy.keys());
         KeyHashes present = observer.present;
         if (present != null) {
-            session.sweep().allBut(present);
+            removeAllBut(present);
             while (present.nextPart()) {
-                new SnapshotKeys(snapshot).forEach(observer::present);
-                session.sweep().allBut(present);
+                new SnapshotKeys(snapshot).forEach(observer::collect);
+                removeAllBut(present);
             }
+        }
+        if (former != null) {
+            former.close();
         }
         if (!context.own().isNamed()) {
             context.libraries()
@@ -119,6 +135,38 @@ final class ShardFullCopy {
         recordWriter.writeSafely(record.copiedTo(0)
                 .at(record.history(), record.offset(), database)
                 .in(ShardRecord.Phase.CATCH_UP));
+    }
+
+    /** The keys that the target had in the shard's slots before this copy; null if nobody has looked. */
+    private @Nullable KeyList formerKeys() throws RetryLaterException, InterruptedException {
+        return former == null || !former.isFor(session.slots().get())
+                ? null
+                : former.await(session.primaries(), () -> session.check(generation));
+    }
+
+    private void removeAllBut(KeyHashes present) throws RetryLaterException, InterruptedException {
+        KeyList before = formerKeys();
+        if (before != null) {
+            session.sweep().allBut(present, before);
+        } else {
+            session.sweep().allBut(present);
+        }
+    }
+
+    /** The keys of the snapshot that expire. The list is not complete unless {@link #run} has read them. */
+    ExpiringKeys expiring() {
+        if (!hasListed) {
+            expiring.close();
+        }
+        return expiring;
+    }
+
+    @Override
+    public void close() {
+        expiring.close();
+        if (former != null) {
+            former.close();
+        }
     }
 
     private void copyFrom(SnapshotCopy copy, SnapshotFile snapshot, long mark, Observer observer)
@@ -158,6 +206,17 @@ final class ShardFullCopy {
 
         @Override
         public boolean present(int database, ByteBuffer key) {
+            boolean isCopied = collect(database, key.duplicate());
+            if (isCopied && hasListed && copy.keyExpires()) {
+                DatabaseKey atTarget = context.selection().atTarget(new DatabaseKey(database, key));
+                if (!atTarget.isOwn()) {
+                    expiring.add(atTarget);
+                }
+            }
+            return isCopied;
+        }
+
+        private boolean collect(int database, ByteBuffer key) {
             // Leftover keys of a slot that the shard does not own are not its data.
             boolean isInOwnSlot = ownSlots == null || ownSlots.get(KeySlot.of(key));
             if (isInOwnSlot && present != null) {

@@ -57,7 +57,8 @@ final class StreamFollower {
     }
 
     /** @param doubts and {@code expiries}: including those of earlier sessions */
-    void run(KeysInDoubt doubts, ExpiryTable expiries) throws RetryLaterException, InterruptedException, IOException {
+    void run(KeysInDoubt doubts, ExpiryTable expiries, ExpiringKeys expiring)
+            throws RetryLaterException, InterruptedException, IOException {
         ShardRecord record = recordWriter.record();
         generation.releaseSnapshot();
         ApplyQueue queue =
@@ -79,7 +80,7 @@ final class StreamFollower {
         if (session.reader().isRedisBefore7()) {
             planner.expectClaimsOfDeletedEntries();
         }
-        CatchUp catchUp = new CatchUp(recordWriter, planner, doubts, lateWrites, session, generation);
+        CatchUp catchUp = new CatchUp(recordWriter, planner, doubts, lateWrites, expiring, session, generation);
         StreamCopy copy = new StreamCopy(
                 session,
                 new CommandStream(generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK),

@@ -109,6 +109,11 @@ public final class Generation {
         return record.snapshot() == SpoolRecord.NONE ? null : snapshot;
     }
 
+    /** An empty list, which the caller closes. No other open list may have its name. */
+    public KeyList newKeyList(String name) {
+        return new KeyList(folder.resolve(name + ".keys"), shared.space());
+    }
+
     /** Whether the source can be asked to continue it, because nothing is missing before its end. */
     public boolean canContinue() {
         SnapshotFile arriving = snapshot;

@@ -1,5 +1,7 @@
 package dev.lockstep.sync.internal.spool;
 
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** The disk space that the files of one spool share. Thread-safe. */
@@ -7,6 +9,9 @@ final class SpoolSpace {
 
     private final long limit;
     private final AtomicLong used = new AtomicLong();
+
+    /** What lists have of the space that is not {@link #used}. */
+    private final Map<KeyList, Long> loans = new ConcurrentHashMap<>();
 
     SpoolSpace(long limit) {
         this.limit = limit;
@@ -18,6 +23,23 @@ final class SpoolSpace {
             used.addAndGet(-bytes);
             throw new SpoolFullException(bytes, now - bytes, limit);
         }
+        if (!loans.isEmpty() && now + lent() > limit) {
+            loans.keySet().forEach(KeyList::close);
+        }
+    }
+
+    /** Lets a list have free space, until {@link #take} needs it and closes the list. False if there is not enough. */
+    boolean lend(KeyList to, long bytes) {
+        loans.merge(to, bytes, Long::sum);
+        return used() + lent() <= limit;
+    }
+
+    void giveBack(KeyList from) {
+        loans.remove(from);
+    }
+
+    private long lent() {
+        return loans.values().stream().mapToLong(Long::longValue).sum();
     }
 
     /** Counts what is there already, even beyond the limit. */

@@ -1,0 +1,163 @@
+package dev.lockstep.sync.internal.spool;
+
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Arrays;
+import java.util.Iterator;
+import java.util.NoSuchElementException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Names of keys in a temporary file of a spool, which spare a scan of the target. Thread-safe.
+ *
+ * <p>It only borrows the spool's space. So it is given up as soon as the source's data needs that space, or the disk fails, and its
+ * user must then scan after all.
+ */
+public final class KeyList implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(KeyList.class);
+    private static final int BUFFER_BYTES = 32 << 10;
+    private static final int HEAD_BYTES = 2 * Integer.BYTES;
+
+    private final Path path;
+    private final SpoolSpace space;
+    private final ByteBuffer unwritten = ByteBuffer.allocate(BUFFER_BYTES);
+    private @Nullable FileChannel file;
+    private long written;
+    private volatile boolean isComplete = true;
+
+    KeyList(Path path, SpoolSpace space) {
+        this.path = path;
+        this.space = space;
+    }
+
+    public synchronized void add(DatabaseKey key) {
+        int length = key.name().remaining();
+        if (HEAD_BYTES + length > BUFFER_BYTES) {
+            close();
+        } else if (HEAD_BYTES + length > unwritten.remaining()) {
+            write();
+        }
+        if (isComplete) {
+            unwritten.putInt(key.database()).putInt(length).put(key.name().duplicate());
+        }
+    }
+
+    private void write() {
+        if (!isComplete || !space.lend(this, unwritten.position())) {
+            close();
+            return;
+        }
+        try {
+            if (file == null) {
+                file = FileChannel.open(
+                        path,
+                        StandardOpenOption.CREATE,
+                        StandardOpenOption.READ,
+                        StandardOpenOption.WRITE,
+                        StandardOpenOption.DELETE_ON_CLOSE);
+            }
+            for (unwritten.flip(); unwritten.hasRemaining(); ) {
+                written += file.write(unwritten, written);
+            }
+            unwritten.clear();
+        } catch (IOException e) {
+            giveUp(e);
+        }
+    }
+
+    /** Whether it has every key that was added. */
+    public boolean isComplete() {
+        return isComplete;
+    }
+
+    /** Whether no key was added. False once it is given up. */
+    public synchronized boolean isEmpty() {
+        return isComplete && written == 0 && unwritten.position() == 0;
+    }
+
+    /** The keys that it has now. They end early if it is given up, so ask {@link #isComplete} afterwards. */
+    public synchronized Iterator<DatabaseKey> keys() {
+        return new Keys(
+                written, ByteBuffer.wrap(Arrays.copyOf(unwritten.array(), isComplete ? unwritten.position() : 0)));
+    }
+
+    /** Fills the buffer, which is then ready to be read. */
+    private synchronized void read(ByteBuffer into, long from) {
+        try {
+            while (into.hasRemaining() && file != null) {
+                if (file.read(into, from + into.position()) < 0) {
+                    throw new EOFException(path + " is cut short");
+                }
+            }
+        } catch (IOException e) {
+            giveUp(e);
+        }
+        into.flip();
+    }
+
+    /** First the keys that were still in memory, then those of the file. */
+    private final class Keys implements Iterator<DatabaseKey> {
+        private final long end;
+        private ByteBuffer page;
+        private long readTo;
+
+        Keys(long end, ByteBuffer inMemory) {
+            this.end = end;
+            this.page = inMemory;
+        }
+
+        @Override
+        public boolean hasNext() {
+            if (!hasWholeKey() && readTo < end) {
+                long from = readTo - page.remaining();
+                page = ByteBuffer.allocate((int) Math.min(BUFFER_BYTES, end - from));
+                readTo = from + page.capacity();
+                read(page, from);
+            }
+            return isComplete && hasWholeKey();
+        }
+
+        private boolean hasWholeKey() {
+            return page.remaining() >= HEAD_BYTES
+                    && page.remaining() - HEAD_BYTES >= page.getInt(page.position() + Integer.BYTES);
+        }
+
+        @Override
+        public DatabaseKey next() {
+            if (!hasWholeKey() && !hasNext()) {
+                throw new NoSuchElementException();
+            }
+            int database = page.getInt();
+            byte[] name = new byte[page.getInt()];
+            page.get(name);
+            return DatabaseKey.of(database, name);
+        }
+    }
+
+    private void giveUp(IOException why) {
+        LOG.debug("{} is given up: {}", path, why.toString());
+        close();
+    }
+
+    /** Gives it up, and frees its space. */
+    @Override
+    public synchronized void close() {
+        isComplete = false;
+        try {
+            if (file != null) {
+                file.close();
+            }
+        } catch (IOException e) {
+            LOG.warn("{} could not be removed: {}", path, e.toString());
+        }
+        file = null;
+        space.giveBack(this);
+    }
+}
