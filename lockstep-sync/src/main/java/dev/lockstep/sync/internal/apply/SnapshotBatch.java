@@ -37,7 +37,7 @@ final class SnapshotBatch implements Consumer<Reply> {
     private long[] places = new long[64];
     private int count;
     private @Nullable ByteBuf bytes;
-    private final StringPairs strings = new StringPairs(STRING_BYTES);
+    private final StringPairs strings;
     private int slot;
     private long firstGathered;
     /** By the number of the command. */
@@ -54,6 +54,7 @@ final class SnapshotBatch implements Consumer<Reply> {
     SnapshotBatch(TargetNode to, long from, int room, boolean mayLackKeys) {
         this.mayLackKeys = mayLackKeys;
         this.to = to;
+        this.strings = new StringPairs(room / 32);
         this.from = from;
         this.bytes = to.link().buffer(room);
     }

@@ -40,6 +40,7 @@ public final class SnapshotWriter {
     private final ArrayDeque<SnapshotBatch> sent = new ArrayDeque<>();
     private @Nullable SnapshotBatch gathering;
     private int selected;
+    private int batchBytes;
 
     public SnapshotWriter(TargetNode primary) {
         this(primary, false);
@@ -98,7 +99,7 @@ public final class SnapshotWriter {
             primary.send(batch.part(), 0, none -> {});
             value.writeTo((data, length) ->
                     primary.send(primary.link().buffer(length).writeBytes(data, 0, length), 0, none -> {}));
-            tail(batch.remainder(BATCH_BYTES), expireAt);
+            tail(batch.remainder(RESTORE_TAIL_WITH_TIME.length), expireAt);
             flush();
         }
     }
@@ -126,7 +127,7 @@ public final class SnapshotWriter {
     }
 
     private void flushIfFull() throws RetryLaterException, InterruptedException {
-        if (gathering != null && gathering.size() >= BATCH_BYTES) {
+        if (gathering != null && gathering.size() >= batchBytes) {
             flush();
         }
     }
@@ -162,7 +163,7 @@ public final class SnapshotWriter {
         } else {
             primary.send(batch.part(), 0, none -> {});
             stream(value.payload(stamp));
-            out = batch.remainder(BATCH_BYTES);
+            out = batch.remainder(RESTORE_TAIL_WITH_TIME.length);
         }
         tail(out, expireAt);
         if (!isInMemory) {
@@ -202,7 +203,9 @@ public final class SnapshotWriter {
     private SnapshotBatch gathered(long place) {
         SnapshotBatch batch = gathering;
         if (batch == null) {
-            batch = new SnapshotBatch(primary, place, BATCH_BYTES + (BATCH_BYTES >> 1), mayLackKeys);
+            // Several batches fit into the room, so that the target need not wait for the next one.
+            batchBytes = Math.min(BATCH_BYTES, primary.room() / 4);
+            batch = new SnapshotBatch(primary, place, batchBytes + batchBytes / 4, mayLackKeys);
             gathering = batch;
         }
         return batch;

@@ -27,14 +27,14 @@ public final class BackupSource implements AutoCloseable {
 
     private final ServerAccess source;
 
-    /** Its event loop writes the spools. It is a second one, so that a slow disk does not delay the moments. */
+    /** Its event loops write the spools. They are not those of the source, so that a slow disk does not delay the moments. */
     private final ServerAccess streams;
 
     private final BackupOptions options;
 
     public BackupSource(ServerAccess source, BackupOptions options) {
         this.source = source;
-        this.streams = source.withOwnLoop("lockstep-source");
+        this.streams = source.withOwnLoops("lockstep-source");
         this.options = options;
     }
 

@@ -75,6 +75,11 @@ public final class CommandWords {
         return sum;
     }
 
+    /** Enough bytes for {@link #writeTo}. */
+    public int encodedBytes() {
+        return encoded ? data.length : bytes() + 16 * (count() + 1);
+    }
+
     /** The first word in upper case. */
     public String name() {
         return text(0).toUpperCase(Locale.ROOT);

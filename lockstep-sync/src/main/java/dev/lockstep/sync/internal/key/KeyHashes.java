@@ -41,7 +41,12 @@ public final class KeyHashes {
 
     /** How many keys fit into a sixteenth of so many bytes. The table needs as much again while it is resized. */
     public static int most(long memory) {
-        long places = Long.highestOneBit(Math.max(SMALLEST, memory / 16 / 16));
+        return fitting(memory / 16);
+    }
+
+    /** How many keys fit into a table of so many bytes. */
+    public static int fitting(long bytes) {
+        long places = Long.highestOneBit(Math.max(SMALLEST, bytes / 16));
         return (int) (Math.min(1 << 27, places) / 10 * 7);
     }
 
@@ -142,7 +147,7 @@ public final class KeyHashes {
         return (high | low) == 0;
     }
 
-    int size() {
+    public int size() {
         return size + (holdsZero ? 1 : 0);
     }
 

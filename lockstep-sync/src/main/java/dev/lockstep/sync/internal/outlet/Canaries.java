@@ -2,15 +2,15 @@ package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /** Markers across the target that vanish if it loses the data of a source shard. Confined to one thread. */
 public final class Canaries {
@@ -34,7 +34,8 @@ public final class Canaries {
     private final ShardRecord record;
     private final String field;
     private final String value;
-    private final List<CompletableFuture<Reply>> asked = new ArrayList<>();
+    private final int[] slots;
+    private @Nullable CompletableFuture<List<Reply>> asked;
     private long askedAt;
 
     public Canaries(TargetNodes primaries, ShardRecord record) {
@@ -42,6 +43,9 @@ public final class Canaries {
         this.record = record;
         this.field = TargetStore.field(record.shardNumber()) + ":sign";
         this.value = valueNow();
+        this.slots = IntStream.range(0, primaries.isSharded() ? KeySlot.COUNT / EVERY : 1)
+                .map(canary -> canary * EVERY)
+                .toArray();
     }
 
     private String valueNow() {
@@ -68,10 +72,9 @@ public final class Canaries {
      * @throws DivergenceException if one is missing, or a server has come back with data that are too old
      */
     public ShardRecord check() throws RetryLaterException, InterruptedException {
-        List<CompletableFuture<Reply>> replies = send("HGET", field);
-        List<CompletableFuture<Reply>> storedRecords = send("HGET", recordField());
-        await(replies);
-        requireAll(replies);
+        CompletableFuture<List<Reply>> replies = send("HGET", field);
+        CompletableFuture<List<Reply>> storedRecords = send("HGET", recordField());
+        requireAll(await(replies));
         ShardRecord earliest = record;
         for (Reply reply : await(storedRecords)) {
             String text = reply.string();
@@ -86,46 +89,41 @@ public final class Canaries {
 
     /** Checks once a second, without waiting, and throws {@link DivergenceException} if a canary was missing. */
     void poll(long now) {
-        if (asked.isEmpty() && now - askedAt >= POLL_NANOS) {
+        CompletableFuture<List<Reply>> replies = asked;
+        if (replies == null && now - askedAt >= POLL_NANOS) {
             if (!value.equals(valueNow())) {
                 throw new DivergenceException(
                         "the target has another server now, and does not show which writes that has");
             }
             askedAt = now;
-            asked.addAll(send("HGET", field));
-        } else if (!asked.isEmpty() && asked.stream().allMatch(CompletableFuture::isDone)) {
-            requireAll(asked);
-            asked.clear();
+            asked = send("HGET", field);
+        } else if (replies != null && replies.isDone()) {
+            requireAll(replies.isCompletedExceptionally() ? List.of() : replies.join());
+            asked = null;
         }
     }
 
-    private List<CompletableFuture<Reply>> send(String command, String... arguments) {
-        List<CompletableFuture<Reply>> replies = new ArrayList<>();
-        for (int slot = 0; slot < (primaries.isSharded() ? KeySlot.COUNT : 1); slot += EVERY) {
-            List<String> words =
-                    new ArrayList<>(List.of(command, primaries.own().checkpoints(slot)));
-            words.addAll(List.of(arguments));
-            replies.add(primaries.of(slot).connection().send(CommandWords.of(words.toArray(String[]::new))));
-        }
-        return replies;
+    private CompletableFuture<List<Reply>> send(String command, String... arguments) {
+        String[] words = new String[2 + arguments.length];
+        words[0] = command;
+        System.arraycopy(arguments, 0, words, 2, arguments.length);
+        return primaries.sendToSlots(slots, slot -> {
+            words[1] = primaries.own().checkpoints(slot);
+            return CommandWords.of(words);
+        });
     }
 
-    private List<Reply> await(List<CompletableFuture<Reply>> replies) throws RetryLaterException, InterruptedException {
-        ServerConnection any = primaries.records();
-        List<Reply> results = new ArrayList<>();
-        for (CompletableFuture<Reply> reply : replies) {
-            results.add(any.await(reply, CommandWords.of("HGET")));
-        }
-        return results;
+    private List<Reply> await(CompletableFuture<List<Reply>> replies) throws RetryLaterException, InterruptedException {
+        return primaries.await(replies, "HGET");
     }
 
     /** An error reply proves nothing, and is ignored. */
-    private void requireAll(List<CompletableFuture<Reply>> replies) {
-        for (CompletableFuture<Reply> reply : replies) {
-            if (reply.isCompletedExceptionally() || reply.join() instanceof Reply.Failure) {
+    private void requireAll(List<Reply> replies) {
+        for (Reply reply : replies) {
+            if (reply instanceof Reply.Failure) {
                 continue;
             }
-            byte[] found = reply.join().bytes();
+            byte[] found = reply.bytes();
             if (found == null || !value.equals(new String(found, StandardCharsets.US_ASCII))) {
                 throw new DivergenceException(LOST);
             }

@@ -24,8 +24,6 @@ import org.jspecify.annotations.Nullable;
 /** What the copies of all source shards into one target share. Thread-safe. */
 public final class CopyContext {
 
-    private static final long UNANSWERED_BYTES = 4 << 20;
-
     private final ServerAccess target;
     private final Ownership ownership;
     private final Fence fence;
@@ -37,6 +35,7 @@ public final class CopyContext {
     private final StuckKeys stuckKeys = new StuckKeys();
     private final PendingWipe wipe = new PendingWipe();
     private final FormerKeys formerKeys = new FormerKeys();
+    private final MemoryBudget memory = new MemoryBudget(Runtime.getRuntime().maxMemory());
     private final CopyOptions options;
     private final Throttle throttle;
     private final Consumer<String> leftOut;
@@ -96,8 +95,12 @@ public final class CopyContext {
         return TargetNodes.open(primary.node(), this);
     }
 
-    TargetNode unconnected(NodeAddress node) {
-        return new TargetNode(node, UNANSWERED_BYTES, clock, timeout, throttle, stuckKeys);
+    public MemoryBudget memory() {
+        return memory;
+    }
+
+    TargetNode unconnected(NodeAddress node, RequestRoom room) {
+        return new TargetNode(node, room, clock, timeout, throttle, stuckKeys);
     }
 
     public TargetShape shape() {
@@ -122,9 +125,11 @@ public final class CopyContext {
         return random.nextLong() >>> 1;
     }
 
-    /** An empty set for the keys of a snapshot, bounded by the size of the heap. */
+    /** An empty set for the keys of a snapshot, bounded by a shard's share of the heap. */
     public KeyHashes newBoundedKeySet() {
-        return new KeyHashes(hashKey, KeyHashes.most(Runtime.getRuntime().maxMemory()));
+        // A load has two such sets, and other tables beside them.
+        int alone = KeyHashes.most(Runtime.getRuntime().maxMemory());
+        return new KeyHashes(hashKey, Math.min(alone, KeyHashes.fitting(memory.share(MemoryBudget.Use.SNAPSHOT_KEYS))));
     }
 
     /** A hash with a random key. */

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 public final class TargetNode implements ServerLink.Listener, AutoCloseable {
 
     private final NodeAddress node;
-    private final long mostBytes;
+    private final RequestRoom room;
     private final LongSupplier clock;
     private final Duration timeout;
     private final Throttle throttle;
@@ -40,6 +40,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     private final Map<DatabaseKey, Long> carried = new ConcurrentHashMap<>();
 
     private @Nullable ServerLink link;
+    private boolean getsData;
 
     // Guarded by the lock.
     private long unanswered;
@@ -55,13 +56,13 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     public record Trouble(String why, Reply.@Nullable Failure error, long place) {}
 
     /**
-     * @param mostBytes how many bytes may be unanswered before a send waits
+     * @param room how many bytes may be unanswered before a send waits
      * @param clock monotonic nanoseconds
      * @param timeout how long to wait for a reply
      */
     public TargetNode(
             NodeAddress node,
-            long mostBytes,
+            RequestRoom room,
             LongSupplier clock,
             Duration timeout,
             Throttle throttle,
@@ -69,7 +70,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
         this.stuck = stuck;
         this.throttle = throttle;
         this.node = node;
-        this.mostBytes = mostBytes;
+        this.room = room;
         this.clock = clock;
         this.timeout = timeout;
     }
@@ -89,6 +90,15 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
 
     public ServerLink link() {
         return Objects.requireNonNull(link, "No connection was made");
+    }
+
+    /** How many bytes may be unanswered. From the first call on, this node has a part of its shard's memory. */
+    public int room() {
+        if (!getsData) {
+            getsData = true;
+            room.enter();
+        }
+        return room.bytes();
     }
 
     /**
@@ -111,6 +121,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
             if (throttled) {
                 throttle.bytes().take(bytes);
             }
+            int mostBytes = room();
             await(() -> unanswered < mostBytes && link().isWritable());
             lock.lock();
             try {

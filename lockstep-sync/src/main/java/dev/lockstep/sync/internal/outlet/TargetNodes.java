@@ -17,10 +17,12 @@ import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -34,9 +36,10 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
 
     private final ServerAccess target;
     private final boolean sharded;
-    private final List<NodeAddress> owners;
+
     private final Map<NodeAddress, TargetNode> byNode = new HashMap<>();
     private final TargetNode[] bySlot;
+    private final List<TargetNode> all;
     private final TargetNode records;
     private final Selection selection;
     private final Fence fence;
@@ -47,12 +50,14 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         this.target = context.target();
         this.selection = context.selection();
         this.sharded = target.isSharded();
-        this.owners = owners(target);
-        this.records = context.unconnected(owners.get(0));
+        List<NodeAddress> owners = owners(target);
+        RequestRoom room = new RequestRoom(context.memory());
+        this.records = context.unconnected(owners.get(0), room);
         for (NodeAddress owner : owners) {
-            byNode.computeIfAbsent(owner, context::unconnected);
+            byNode.computeIfAbsent(owner, node -> context.unconnected(node, room));
         }
         this.bySlot = owners.stream().map(byNode::get).toArray(TargetNode[]::new);
+        this.all = List.copyOf(byNode.values());
         this.fence = context.fence();
         this.name = fence.newWriter();
     }
@@ -107,7 +112,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
 
     /** A single connection that carries no copied data. */
     static TargetNode open(NodeAddress node, CopyContext context) throws RetryLaterException, InterruptedException {
-        TargetNode primary = context.unconnected(node);
+        TargetNode primary = context.unconnected(node, new RequestRoom(context.memory()));
         connect(List.of(primary), context, KEEPER);
         return primary;
     }
@@ -161,7 +166,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
 
     @Override
     public List<TargetNode> all() {
-        return new ArrayList<>(byNode.values());
+        return new ArrayList<>(all);
     }
 
     public List<ServerConnection> connections() {
@@ -170,9 +175,44 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
 
     /** Of the farthest primary. */
     public Distance distance() {
-        return byNode.values().stream()
-                .map(primary -> primary.link().distance())
-                .reduce(Distance.NONE, Distance::max);
+        Distance farthest = Distance.NONE;
+        for (TargetNode primary : all) {
+            farthest = farthest.max(primary.link().distance());
+        }
+        return farthest;
+    }
+
+    /**
+     * Sends a command for each of these slots, in one write to each node. The replies, which may be errors, are in the order of the
+     * slots. The future fails if a connection is lost.
+     */
+    CompletableFuture<List<Reply>> sendToSlots(int[] slots, IntFunction<CommandWords> command) {
+        Map<TargetNode, List<Integer>> places = new HashMap<>();
+        for (int place = 0; place < slots.length; place++) {
+            places.computeIfAbsent(of(slots[place]), node -> new ArrayList<>()).add(place);
+        }
+        Reply[] replies = new Reply[slots.length];
+        List<CompletableFuture<Void>> answered = new ArrayList<>();
+        places.forEach((node, its) -> answered.add(node.connection()
+                .sendAll(its.stream().map(place -> command.apply(slots[place])).toList())
+                .thenAccept(theirs -> {
+                    for (int i = 0; i < theirs.size(); i++) {
+                        replies[its.get(i)] = theirs.get(i);
+                    }
+                })));
+        return CompletableFuture.allOf(answered.toArray(CompletableFuture<?>[]::new))
+                .thenApply(done -> Arrays.asList(replies));
+    }
+
+    /** Waits for the replies to {@link #sendToSlots}, and throws each error as {@link ServerConnection#await} does. */
+    List<Reply> await(CompletableFuture<List<Reply>> sent, String name)
+            throws RetryLaterException, InterruptedException {
+        CommandWords command = CommandWords.of(name);
+        ServerConnection any = records();
+        for (Reply reply : any.await(sent.thenApply(Reply.Many::new), command).elements()) {
+            any.accepted(reply, command);
+        }
+        return sent.join();
     }
 
     /** What INFO of each primary says now. */
@@ -208,11 +248,11 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
 
     /** Any slot that this node owns. */
     int slotOf(TargetNode primary) {
-        return sharded ? owners.indexOf(primary.node()) : 0;
+        return sharded ? Arrays.asList(bySlot).indexOf(byNode.get(primary.node())) : 0;
     }
 
     int lastSlotOf(TargetNode primary) {
-        return sharded ? owners.lastIndexOf(primary.node()) : 0;
+        return sharded ? Arrays.asList(bySlot).lastIndexOf(byNode.get(primary.node())) : 0;
     }
 
     /** The name of the connections. */

@@ -14,11 +14,13 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** Reads and writes the copy's records in the target: the progress of each slot and of each source shard. Confined to one thread. */
 public final class TargetStore {
+
+    private static final int PAGE_SLOTS = 2_048;
 
     private final TargetNodes primaries;
     private final ServerConnection records;
@@ -109,15 +111,18 @@ public final class TargetStore {
         Map<Integer, Long> offsets = new HashMap<>();
         int slots = primaries.isSharded() ? KeySlot.COUNT : 1;
         String field = field(record.shardNumber());
-        List<CompletableFuture<Reply>> asked = new ArrayList<>(slots);
-        for (int slot = 0; slot < slots; slot++) {
-            asked.add(primaries.of(slot).connection().send(CommandWords.of("HGET", own().checkpoints(slot), field)));
-        }
-        for (int slot = 0; slot < slots; slot++) {
-            SlotCheckpoint checkpoint = SlotCheckpoint.parse(
-                    records.await(asked.get(slot), CommandWords.of("HGET")).bytes(), own());
-            if (checkpoint != null && checkpoint.copyId() == record.copyId()) {
-                offsets.put(slot, checkpoint.offset());
+        // In pages, since all shards ask at the same time.
+        int page = primaries.distance().batch(PAGE_SLOTS);
+        for (int first = 0; first < slots; first += page) {
+            int[] asked = IntStream.range(first, Math.min(slots, first + page)).toArray();
+            List<Reply> replies = primaries.await(
+                    primaries.sendToSlots(asked, slot -> CommandWords.of("HGET", own().checkpoints(slot), field)),
+                    "HGET");
+            for (int i = 0; i < asked.length; i++) {
+                SlotCheckpoint checkpoint = SlotCheckpoint.parse(replies.get(i).bytes(), own());
+                if (checkpoint != null && checkpoint.copyId() == record.copyId()) {
+                    offsets.put(asked[i], checkpoint.offset());
+                }
             }
         }
         return offsets;

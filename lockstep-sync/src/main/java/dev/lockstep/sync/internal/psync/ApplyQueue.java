@@ -6,17 +6,21 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.function.IntPredicate;
+import java.util.function.IntFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The units of one source shard that the target does not hold yet, in one ordered queue for each target slot.
  * Confined to one thread.
  *
  * <p>A target that is not sharded has one queue, that of slot 0.
+ *
+ * @param <N> a node of the target
  */
-final class ApplyQueue {
+final class ApplyQueue<N> {
     /* Each slot of the target has a checkpoint, written in the same transaction as the data: the end of the last unit that the slot
      * holds. Slots commit independently, so after a crash their checkpoints differ. The stream is then read again from the
      * frontier, the highest offset that all slots have passed. A slot skips the units up to its checkpoint. So no unit is lost or
@@ -26,8 +30,25 @@ final class ApplyQueue {
      * and execute the second, whose checkpoint would claim the first one's data. Commands that arrive meanwhile go
      * together into the next transaction. */
 
+    /** What a waiting command takes of the heap beside its words. */
+    static final int COMMAND_BYTES = 300;
+
     /** Commands of a unit that belong to one slot. */
-    private record Part(Pending unit, List<TargetCommand> commands, int bytes) {}
+    private static final class Part {
+        final Pending unit;
+        final List<TargetCommand> commands;
+        final int bytes;
+
+        /** The next one of its slot. */
+        @Nullable
+        Part next;
+
+        Part(Pending unit, List<TargetCommand> commands, int bytes) {
+            this.unit = unit;
+            this.commands = commands;
+            this.bytes = bytes;
+        }
+    }
 
     /** A unit, or one step of it, that is not yet held by all slots that it touches. */
     private static final class Pending {
@@ -43,11 +64,19 @@ final class ApplyQueue {
 
     private static final class SlotQueue {
         final int slot;
-        final ArrayDeque<Part> waiting = new ArrayDeque<>();
+        final ArrayDeque<SlotQueue> readyOfItsNode;
+
+        @Nullable
+        Part first;
+
+        @Nullable
+        Part last;
+
         long holds;
         boolean inFlight;
 
-        SlotQueue(int slot, long holds) {
+        SlotQueue(int slot, long holds, ArrayDeque<SlotQueue> readyOfItsNode) {
+            this.readyOfItsNode = readyOfItsNode;
             this.slot = slot;
             this.holds = holds;
         }
@@ -57,7 +86,11 @@ final class ApplyQueue {
     record Transaction(int slot, List<TargetCommand> commands, long end, int parts) {}
 
     private final Map<Integer, SlotQueue> queues = new HashMap<>();
-    private final ArrayDeque<SlotQueue> ready = new ArrayDeque<>();
+
+    /** For each node, its slots that have commands and no transaction in flight. */
+    private final Map<N, ArrayDeque<SlotQueue>> ready = new HashMap<>();
+
+    private final IntFunction<N> nodeOf;
     private final ArrayDeque<Pending> units = new ArrayDeque<>();
     /** The checkpoints that earlier sessions have left. */
     private final TreeSet<Long> earlierCheckpoints = new TreeSet<>();
@@ -65,20 +98,29 @@ final class ApplyQueue {
     private final int mostCommands;
     private long frontier;
     private long bytes;
+    private long commandCount;
 
     /**
      * @param frontier the offset up to which all slots hold everything
      * @param mostCommands how many commands of several units one transaction takes; a unit is never divided
+     * @param nodeOf the owner of each slot
      */
-    ApplyQueue(long frontier, int mostCommands) {
+    ApplyQueue(long frontier, int mostCommands, IntFunction<N> nodeOf) {
+        this.nodeOf = nodeOf;
         this.frontier = frontier;
         this.mostCommands = mostCommands;
     }
 
     /** Sets a slot's checkpoint as read from the target. Call it before the first unit. */
     void holds(int slot, long offset) {
-        queues.put(slot, new SlotQueue(slot, offset));
-        earlierCheckpoints.add(offset);
+        if (offset > frontier) { // no unit that is still to come ends before
+            queues.put(slot, newQueue(slot, offset));
+            earlierCheckpoints.add(offset);
+        }
+    }
+
+    private SlotQueue newQueue(int slot, long holds) {
+        return new SlotQueue(slot, holds, ready.computeIfAbsent(nodeOf.apply(slot), node -> new ArrayDeque<>()));
     }
 
     /** Whether an earlier session has left a checkpoint inside this unit, which shows that it applied the unit in steps. */
@@ -115,7 +157,7 @@ final class ApplyQueue {
 
     private void add(Pending unit, Map<Integer, List<TargetCommand>> bySlot) {
         bySlot.forEach((slot, commands) -> {
-            SlotQueue queue = queues.computeIfAbsent(slot, newSlot -> new SlotQueue(newSlot, frontier));
+            SlotQueue queue = queues.computeIfAbsent(slot, newSlot -> newQueue(newSlot, frontier));
             if (queue.holds < unit.end) {
                 int size = 0;
                 for (TargetCommand command : commands) {
@@ -123,10 +165,15 @@ final class ApplyQueue {
                 }
                 unit.parts++;
                 bytes += size;
-                queue.waiting.add(new Part(unit, commands, size));
-                if (queue.waiting.size() == 1 && !queue.inFlight) {
-                    ready.add(queue);
+                commandCount += commands.size();
+                Part part = new Part(unit, commands, size);
+                if (queue.last == null) {
+                    queue.first = part;
+                    queue.readyOfItsNode.add(queue);
+                } else {
+                    queue.last.next = part;
                 }
+                queue.last = part;
             }
         });
         if (unit.parts > 0 || !units.isEmpty()) {
@@ -138,28 +185,25 @@ final class ApplyQueue {
 
     /**
      * The next transactions for a node, at most one for each slot. Only the last one may exceed the bound on bytes.
-     *
-     * @param owned whether a slot is the node's
      */
-    List<Transaction> take(IntPredicate owned, int mostBytes) {
+    List<Transaction> take(N node, int mostBytes) {
+        ArrayDeque<SlotQueue> slots = ready.get(node);
         List<Transaction> taken = new ArrayList<>();
         int size = 0;
-        for (int left = ready.size(); left > 0 && size < mostBytes; left--) {
-            SlotQueue queue = ready.remove();
-            if (!owned.test(queue.slot)) {
-                ready.add(queue);
-                continue;
-            }
+        while (slots != null && !slots.isEmpty() && size < mostBytes) {
+            SlotQueue queue = slots.remove();
             List<TargetCommand> commands = new ArrayList<>();
             int parts = 0;
             long end = queue.holds;
-            for (Part part : queue.waiting) {
-                if (parts > 0 && (commands.size() + part.commands().size() > mostCommands || size > mostBytes)) {
+            for (Part part = queue.first; part != null; part = part.next) {
+                if (parts > 0 && (commands.size() + part.commands.size() > mostCommands || size > mostBytes)) {
                     break;
                 }
-                commands.addAll(part.commands());
-                size += part.bytes();
-                end = part.unit().end;
+                for (int i = 0; i < part.commands.size(); i++) {
+                    commands.add(part.commands.get(i));
+                }
+                size += part.bytes;
+                end = part.unit.end;
                 parts++;
             }
             queue.inFlight = true;
@@ -175,14 +219,19 @@ final class ApplyQueue {
             throw new IllegalStateException("Slot " + transaction.slot() + " has no transaction under way");
         }
         for (int i = 0; i < transaction.parts(); i++) {
-            Part part = queue.waiting.remove();
-            part.unit().parts--;
-            bytes -= part.bytes();
+            Part part = Objects.requireNonNull(queue.first);
+            queue.first = part.next;
+            part.next = null; // or a part in the old generation would keep all later ones alive
+            part.unit.parts--;
+            bytes -= part.bytes;
         }
+        commandCount -= transaction.commands().size();
         queue.holds = transaction.end();
         queue.inFlight = false;
-        if (!queue.waiting.isEmpty()) {
-            ready.add(queue);
+        if (queue.first == null) {
+            queue.last = null;
+        } else {
+            queue.readyOfItsNode.add(queue);
         }
         for (Pending first = units.peek(); first != null && first.parts == 0; first = units.peek()) {
             frontier = first.whole ? first.end : frontier;
@@ -195,21 +244,16 @@ final class ApplyQueue {
         return frontier;
     }
 
-    /** The size of what waits or is in flight. */
+    /** About how much of the heap is taken by what waits or is in flight. */
     long bytes() {
-        return bytes;
-    }
-
-    /** How many units wait or are in flight. */
-    int units() {
-        return units.size();
+        return bytes + COMMAND_BYTES * Math.max(commandCount, units.size());
     }
 
     /** Whether nothing of these slots waits or is in flight. */
     boolean isEmpty(Set<Integer> slots) {
         for (int slot : slots) {
             SlotQueue queue = queues.get(slot);
-            if (queue != null && !queue.waiting.isEmpty()) {
+            if (queue != null && queue.first != null) {
                 return false;
             }
         }

@@ -4,7 +4,7 @@ import dev.lockstep.sync.internal.key.SipHash;
 import java.nio.ByteBuffer;
 
 /**
- * Remembers in 2 MB when keys expire in the target. If there is no room for all, it keeps those that expire soonest. About one key in
+ * Remembers in up to 2 MB when keys expire in the target. If there is no room for all, it keeps those that expire soonest. About one key in
  * 500,000 is taken for another. Confined to one thread.
  */
 final class ExpiryTable {
@@ -12,7 +12,7 @@ final class ExpiryTable {
 
     static final long UNKNOWN = -1;
 
-    private static final int CELLS = 1 << 18;
+    private static final int MOST_CELLS = 1 << 18;
     private static final int ROW = 8;
     /** Enough until the year 2109. */
     private static final long TIME_BITS = (1L << 42) - 1;
@@ -20,6 +20,7 @@ final class ExpiryTable {
     private static final long STALE_MILLIS = 30_000;
 
     private final SipHash hash;
+    private final int size;
     private long[] cells = new long[0];
     private boolean scanned;
 
@@ -27,7 +28,9 @@ final class ExpiryTable {
     private int row;
     private long mark;
 
-    ExpiryTable(SipHash hash) {
+    /** @param bytes how much of the heap it may take */
+    ExpiryTable(SipHash hash, long bytes) {
+        this.size = (int) Long.highestOneBit(Math.max(ROW, Math.min(MOST_CELLS, bytes / Long.BYTES)));
         this.hash = hash;
     }
 
@@ -37,7 +40,7 @@ final class ExpiryTable {
         hash.add(database);
         hash.add(key);
         hash.finish();
-        row = (int) hash.low() & (CELLS - ROW);
+        row = (int) hash.low() & (size - ROW);
         mark = hash.high() & ~TIME_BITS;
         for (int i = row; i < Math.min(row + ROW, cells.length); i++) {
             long cell = cells[i];
@@ -55,7 +58,7 @@ final class ExpiryTable {
         if (time <= 0 || time > TIME_BITS) {
             return;
         }
-        cells = cells.length == 0 ? new long[CELLS] : cells;
+        cells = cells.length == 0 ? new long[size] : cells;
         int latest = row;
         for (int i = row; i < row + ROW; i++) {
             if (cells[i] == 0 || (cells[i] & TIME_BITS) < now - STALE_MILLIS) {

@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.outlet.MemoryBudget;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -19,6 +20,8 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -61,13 +64,18 @@ final class KeysInDoubt {
     private final Queue<Report> reports = new ConcurrentLinkedQueue<>();
     private final Selection selection;
     private boolean renewalsMayHaveFailed;
-    private int logged;
+    private final AtomicInteger logged = new AtomicInteger();
+    private final LongSupplier room;
 
     /** @param fields the fields in doubt; null for the whole key */
     private record Report(DatabaseKey key, @Nullable Set<ByteBuffer> fields) {}
 
-    /** @param selection the keys that are copied; no other key is ever in doubt */
-    KeysInDoubt(Selection selection) {
+    /**
+     * @param selection the keys that are copied; no other key is ever in doubt
+     * @param room how many bytes of the heap the keys may take
+     */
+    KeysInDoubt(Selection selection, LongSupplier room) {
+        this.room = room;
         this.selection = selection;
     }
 
@@ -77,7 +85,7 @@ final class KeysInDoubt {
         Set<ByteBuffer> missingFields =
                 mismatch.lacksField() && command.words().is(0, "HPEXPIREAT") ? fieldsOf(command.words()) : null;
         commandKeys.forEach(key -> reports.add(new Report(key, missingFields)));
-        if (logged++ < MOST_LOGGED && !commandKeys.isEmpty()) {
+        if (logged.getAndIncrement() < MOST_LOGGED && !commandKeys.isEmpty()) {
             LOG.info("{}: {}; the {} is copied again", command.words().name(), mismatch.why(), commandKeys.get(0));
         }
     }
@@ -121,8 +129,10 @@ final class KeysInDoubt {
         fields.remove(key);
         if (selection.copies(key) && keys.putIfAbsent(key, frontier) == null) {
             unwritten.add(key);
-            if (keys.size() > MOST) {
-                throw new DivergenceException("more than " + MOST + " keys would have to be copied one by one");
+            long most = Math.min(MOST, room.getAsLong() / MemoryBudget.LISTED_KEY_BYTES);
+            if (keys.size() > most) {
+                throw new DivergenceException("more than " + most + " keys would have to be copied one by one"
+                        + (most < MOST ? ". A larger heap (-Xmx) has room for more" : ""));
             }
         }
     }

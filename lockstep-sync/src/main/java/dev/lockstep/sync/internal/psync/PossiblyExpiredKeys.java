@@ -15,6 +15,8 @@ import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyHashes;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ExpiryGrace;
+import dev.lockstep.sync.internal.outlet.MemoryBudget;
+import dev.lockstep.sync.internal.outlet.MemoryBudget.Use;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.Reply;
@@ -47,7 +49,11 @@ final class PossiblyExpiredKeys {
      * the key: otherwise the key expires at the source too, and the stream deletes it. So a missing key is in doubt only once the
      * source renews it, or computes another key from it. A key that a command replaces as a whole equals the source's.
      *
-     * All this happens before the units are applied, so the keys in doubt are stored before any crash can lose them. */
+     * All this happens before the units are applied, so the keys in doubt are stored before any crash can lose them.
+     *
+     * Memory is bounded. A present key may be forgotten: the target is asked again, and at worst the key counts as missing. A missing
+     * key may not, since the target has it once a command has created it. So with too many, all keys but the present ones count as
+     * missing. */
 
     /** With more keys, a scan of all keys restores the true times. */
     private static final int MOST_GRACED = 100_000;
@@ -58,8 +64,12 @@ final class PossiblyExpiredKeys {
     private final KeysInDoubt doubts;
     private final Selection selection;
     private final TargetShape shape;
-    private final KeyHashes present;
-    private final KeyHashes missing;
+    private final CopyContext context;
+    private KeyHashes present;
+
+    /** Null once there were too many. */
+    private @Nullable KeyHashes missing;
+
     private final Set<Integer> flushed = new HashSet<>();
     private final BitSet flushedSlots = new BitSet();
     private boolean allFlushed;
@@ -71,6 +81,7 @@ final class PossiblyExpiredKeys {
         this.doubts = doubts;
         this.selection = context.selection();
         this.shape = context.shape();
+        this.context = context;
         this.present = context.newKeySet();
         this.missing = context.newKeySet();
         this.withGrace = onlyTheseHaveGrace ? new LinkedHashSet<>() : null;
@@ -82,6 +93,7 @@ final class PossiblyExpiredKeys {
      * @param addsGrace whether existing keys get grace; false while the true times are being restored
      */
     void check(List<Unit> units, boolean addsGrace) throws RetryLaterException, InterruptedException {
+        forgetIfFull();
         ask(units, addsGrace);
         for (Unit unit : units) {
             for (int i = 0; i < unit.count(); i++) {
@@ -91,6 +103,16 @@ final class PossiblyExpiredKeys {
                     follow(command, words, unit.database(i));
                 }
             }
+        }
+    }
+
+    private void forgetIfFull() {
+        if (present.size() > KeyHashes.fitting(context.memory().share(Use.PRESENT_KEYS))) {
+            present = context.newKeySet();
+        }
+        if (missing != null
+                && missing.size() > KeyHashes.fitting(context.memory().share(Use.MISSING_KEYS))) {
+            missing = null;
         }
     }
 
@@ -173,11 +195,15 @@ final class PossiblyExpiredKeys {
     }
 
     private void note(DatabaseKey key, boolean exists) {
-        (exists ? present : missing).add(key.database(), key.name().duplicate());
+        KeyHashes keys = exists ? present : missing;
+        if (keys != null) {
+            keys.add(key.database(), key.name().duplicate());
+        }
     }
 
     private boolean isKnown(DatabaseKey key) {
-        return isFlushed(key.database(), key.name())
+        return missing == null
+                || isFlushed(key.database(), key.name())
                 || present.contains(key.database(), key.name().duplicate())
                 || missing.contains(key.database(), key.name().duplicate());
     }
@@ -192,7 +218,7 @@ final class PossiblyExpiredKeys {
 
     private boolean isMissing(int database, ByteBuffer name) {
         return !isFlushed(database, name)
-                && missing.contains(database, name.duplicate())
+                && (missing == null || missing.contains(database, name.duplicate()))
                 && !present.contains(database, name.duplicate());
     }
 
@@ -334,7 +360,8 @@ final class PossiblyExpiredKeys {
             return;
         }
         Set<DatabaseKey> listed = withGrace;
-        if (listed != null && listed.add(key) && listed.size() > MOST_GRACED) {
+        long most = Math.min(MOST_GRACED, context.memory().share(Use.GRACED_KEYS) / MemoryBudget.LISTED_KEY_BYTES);
+        if (listed != null && listed.add(key) && listed.size() > most) {
             withGrace = null;
         }
     }

@@ -94,6 +94,7 @@ public final class PsyncCopier implements SourceCopier {
             }
         });
         context.libraries().expect(numbers.shards().keySet());
+        context.memory().shareAmong(numbers.shards().size());
         numbers.shards().forEach(this::begin);
     }
 
@@ -101,6 +102,7 @@ public final class PsyncCopier implements SourceCopier {
     void join(Shard shard) {
         int number = all.stream().mapToInt(ShardCopy::number).max().orElse(0) + 1;
         custody.enter(number, shard.name(), new BitSet());
+        context.memory().shareAmong(all.size() + 1);
         begin(number, shard);
     }
 

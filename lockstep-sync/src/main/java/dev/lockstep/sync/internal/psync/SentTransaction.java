@@ -27,6 +27,9 @@ final class SentTransaction implements Consumer<Reply> {
 
     private static final CommandWords MULTI = CommandWords.of("MULTI");
     private static final CommandWords EXEC = CommandWords.of("EXEC");
+    /** About the length of MULTI, the checkpoint and EXEC. */
+    private static final int FRAME_BYTES = 128;
+
     private static final byte[] HSET = ascii("HSET");
     private static final byte[] SELECT = ascii("SELECT");
 
@@ -45,6 +48,7 @@ final class SentTransaction implements Consumer<Reply> {
     private final KeysInDoubt doubts;
     private final Consumer<Ending> ended;
     private final int replies;
+    private final int bytes;
     private Runnable whenAnswered = () -> {};
 
     // Confined to the event loop.
@@ -61,23 +65,34 @@ final class SentTransaction implements Consumer<Reply> {
         this.ended = ended;
         int count = 3;
         int database = 0;
+        int length = FRAME_BYTES;
         for (TargetCommand command : transaction.commands()) {
+            length += command.words().encodedBytes();
             count += command.database() == database ? 1 : 2;
             database = command.database();
         }
         this.replies = count + (database == 0 ? 0 : 1);
+        this.bytes = length;
+    }
+
+    /** About how long its requests are. */
+    int bytes() {
+        return bytes;
     }
 
     /** Notes at its node that it is large, if it is. A server counts the commands of a transaction together. */
     void carryIfLarge(TargetNode primary) {
-        long bytes = 0;
+        if (bytes < StuckKeys.LARGE_BYTES) {
+            return;
+        }
+        long size = 0;
         TargetCommand largest = null;
         for (TargetCommand command : transaction.commands()) {
-            bytes += command.bytes();
+            size += command.bytes();
             largest = largest == null || command.bytes() > largest.bytes() ? command : largest;
         }
-        if (largest != null && bytes >= StuckKeys.LARGE_BYTES) {
-            whenAnswered = primary.carry(largest.firstKey(), bytes);
+        if (largest != null && size >= StuckKeys.LARGE_BYTES) {
+            whenAnswered = primary.carry(largest.firstKey(), size);
         }
     }
 

@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.copier.CopyThread;
 import dev.lockstep.sync.internal.copier.ShardProgress;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.MemoryBudget;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
@@ -110,8 +111,9 @@ final class ShardCopy extends CopyThread {
         this.context = context;
         this.barrier = barrier;
         this.custody = custody;
-        this.doubts = new KeysInDoubt(context.selection());
-        this.expiries = new ExpiryTable(context.newHash());
+        this.doubts =
+                new KeysInDoubt(context.selection(), () -> context.memory().share(MemoryBudget.Use.KEYS_IN_DOUBT));
+        this.expiries = new ExpiryTable(context.newHash(), context.memory().share(MemoryBudget.Use.EXPIRY_TIMES));
         this.progress = new ShardProgress(shard, context::now, events);
         this.reader = new SourceReader(shard, newNodes());
     }

@@ -12,7 +12,10 @@ import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.MemoryBudget;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TouchedKeys;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.KeyDiffersException;
@@ -35,8 +38,12 @@ final class StreamCopy {
      * A command across slots, such as RENAME, must find its slots as the source had them. So all earlier commands are applied to
      * these slots first. If one of its keys is in doubt, the command is skipped, and the keys that it would write are in doubt too. */
 
-    private static final int QUEUED_BYTES = 16 << 20;
-    private static final int QUEUED_UNITS = 100_000;
+    /** In a cluster, a long queue gives each slot's transaction several commands, which costs the target less. */
+    private static final int QUEUED_BYTES = 32 << 20;
+
+    /** With one slot and a near target, a few transactions are enough, and more would only be work for the garbage collector. */
+    private static final int QUEUED_BYTES_OF_ONE_SLOT = 2 << 20;
+
     private static final long IDLE_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     /** Inspects units before they are applied. */
@@ -49,7 +56,9 @@ final class StreamCopy {
     private final UnitsAhead ahead;
     private final Planner planner;
     private final CrossSlots crossSlots;
-    private final ApplyQueue queue;
+    private final ApplyQueue<TargetNode> queue;
+    private final TargetNodes primaries;
+    private final MemoryBudget memory;
     private final TransactionSender sender;
     private final KeysInDoubt doubts;
 
@@ -87,6 +96,8 @@ final class StreamCopy {
         this.planner = planner;
         this.crossSlots =
                 new CrossSlots(session.primaries(), session.slots(), context.selection(), context.libraries());
+        this.primaries = session.primaries();
+        this.memory = context.memory();
         this.sender = sender;
         this.queue = sender.queue();
         this.doubts = doubts;
@@ -153,8 +164,11 @@ final class StreamCopy {
      */
     void applyAvailable(boolean mayWait) throws RetryLaterException, InterruptedException, IOException {
         boolean hasQueued = !queue.isEmpty();
-        if (queue.bytes() < QUEUED_BYTES && queue.units() < QUEUED_UNITS) {
-            follow(ahead.read(QUEUED_BYTES - queue.bytes(), hasQueued || !mayWait ? 0 : IDLE_WAIT_NANOS));
+        long wanted =
+                primaries.isSharded() ? QUEUED_BYTES : primaries.distance().batch(QUEUED_BYTES_OF_ONE_SLOT);
+        long room = Math.min(wanted, memory.share(MemoryBudget.Use.QUEUE)) - queue.bytes();
+        if (room > 0) {
+            follow(ahead.read(room, hasQueued || !mayWait ? 0 : IDLE_WAIT_NANOS));
         }
         sender.sendAndReceive();
     }

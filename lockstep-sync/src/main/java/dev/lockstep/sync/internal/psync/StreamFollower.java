@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.TargetFit;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
@@ -61,8 +62,8 @@ final class StreamFollower {
             throws RetryLaterException, InterruptedException, IOException {
         ShardRecord record = recordWriter.record();
         generation.releaseSnapshot();
-        ApplyQueue queue =
-                new ApplyQueue(record.offset(), session.primaries().distance().batch(TRANSACTION_COMMANDS));
+        ApplyQueue<TargetNode> queue = new ApplyQueue<>(
+                record.offset(), session.primaries().distance().batch(TRANSACTION_COMMANDS), session.primaries()::of);
         session.store().checkpoints(record).forEach(queue::holds);
         doubts.appliedUpTo(record.offset());
         doubts.begin(session.doubtStore().read(context.selection()), record.phase() != ShardRecord.Phase.CATCH_UP);

@@ -26,7 +26,7 @@ final class TransactionSender {
     private static final int BATCH_BYTES = 512 << 10;
     private static final long REPLY_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
-    private final ApplyQueue queue;
+    private final ApplyQueue<TargetNode> queue;
     private final TargetNodes primaries;
     private final KeysInDoubt doubts;
     private final LateWrites lateWrites;
@@ -41,7 +41,7 @@ final class TransactionSender {
     /** @param diverged called at once, on an event loop, if a transaction failed and its effect is unknown */
     TransactionSender(
             CopySession session,
-            ApplyQueue queue,
+            ApplyQueue<TargetNode> queue,
             long copyId,
             KeysInDoubt doubts,
             LateWrites lateWrites,
@@ -56,7 +56,7 @@ final class TransactionSender {
         this.copyId = copyId;
     }
 
-    ApplyQueue queue() {
+    ApplyQueue<TargetNode> queue() {
         return queue;
     }
 
@@ -106,9 +106,8 @@ final class TransactionSender {
     private void sendAll() throws RetryLaterException, InterruptedException {
         for (TargetNode primary : primaries.all()) {
             if (!inFlight.containsKey(primary)) {
-                List<ApplyQueue.Transaction> taken = queue.take(
-                        slot -> primaries.owns(primary, slot),
-                        primary.link().distance().batch(BATCH_BYTES));
+                List<ApplyQueue.Transaction> taken =
+                        queue.take(primary, primary.link().distance().batch(BATCH_BYTES));
                 if (!taken.isEmpty()) {
                     send(primary, taken);
                 }
@@ -121,10 +120,12 @@ final class TransactionSender {
         primary.take(transactions.stream()
                 .mapToInt(transaction -> transaction.commands().size())
                 .sum());
-        ByteBuf out = primary.link().buffer(BATCH_BYTES);
+
         List<SentTransaction> sent = transactions.stream()
                 .map(transaction -> new SentTransaction(transaction, doubts, this::ended))
                 .toList();
+        ByteBuf out = primary.link()
+                .buffer(sent.stream().mapToInt(SentTransaction::bytes).sum());
         int replies = 0;
         for (SentTransaction each : sent) {
             each.writeTo(out, primaries.own(), field, copyId);

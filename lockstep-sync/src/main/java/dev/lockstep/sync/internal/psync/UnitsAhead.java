@@ -48,7 +48,7 @@ final class UnitsAhead {
         return held != null && held.to() > offset;
     }
 
-    /** Reads the available units, and waits if there is none. Only the last one may exceed the bound on bytes. */
+    /** Reads the available units, and waits if there is none. Only the last one may exceed the bound on bytes of the heap. */
     List<Unit> read(long bytes, long waitNanos) throws RetryLaterException, IOException, InterruptedException {
         List<Unit> units = new ArrayList<>();
         long room = bytes;
@@ -59,7 +59,7 @@ final class UnitsAhead {
         Unit unit = next(waitNanos);
         while (unit != null) {
             units.add(unit);
-            room -= unit.to() - unit.from();
+            room -= unit.to() - unit.from() + (long) ApplyQueue.COMMAND_BYTES * unit.count();
             millisLeft -= crossingMillis == 0 ? 0 : crossingMillis * crossings(unit);
             unit = units.size() < most && room > 0 && millisLeft > 0 ? next(0) : null;
         }

@@ -2,9 +2,10 @@ package dev.lockstep.sync.internal.rdb;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 
 /**
- * A buffer of fixed size that slides over a snapshot, to read lengths and skip values. Waits for bytes that have not
+ * A buffer of bounded size that slides over a snapshot, to read lengths and skip values. Waits for bytes that have not
  * arrived. Not thread-safe.
  */
 final class RdbWindow {
@@ -14,14 +15,18 @@ final class RdbWindow {
      * that was read: what a length promises is either skipped through this buffer, or bounded by the caller.
      *
      * A pin keeps the bytes from its position on while the cursor advances, so that a small value can be copied from here once its
-     * end is known. A value that outgrows the buffer loses its pin, and is read from the snapshot a second time. */
+     * end is known. The buffer grows for it, up to its bound. A value that outgrows that loses its pin, and is read from the snapshot a second time. */
     private static final int SMALLEST = 64;
 
     private static final int FOR_A_VALUE = 64 << 10;
 
+    /** For a read into the heap, the JDK keeps as many bytes outside it for as long as the thread lives. */
+    private static final int READ_BYTES = 64 << 10;
+
     private final SnapshotBytes snapshot;
-    private final byte[] buffer;
-    private final ByteBuffer view;
+    private final int most;
+    private byte[] buffer;
+    private ByteBuffer view;
     private final boolean summing;
     /** Where in the snapshot the buffer begins. */
     private long base;
@@ -41,7 +46,8 @@ final class RdbWindow {
             throw new IllegalArgumentException("A window has " + SMALLEST + " bytes at least; got " + size);
         }
         this.snapshot = snapshot;
-        this.buffer = new byte[size];
+        this.most = size;
+        this.buffer = new byte[Math.min(size, 2 * READ_BYTES)];
         this.view = ByteBuffer.wrap(buffer);
         this.summing = summing;
     }
@@ -191,7 +197,7 @@ final class RdbWindow {
     private void fill(int bytes) throws IOException, InterruptedException {
         makeRoom(bytes);
         while (limit - at < bytes) {
-            view.limit(buffer.length).position(limit);
+            view.limit(Math.min(buffer.length, limit + READ_BYTES)).position(limit);
             int read = snapshot.read(base + limit, view);
             view.clear();
             if (read < 0) {
@@ -208,6 +214,10 @@ final class RdbWindow {
     private void makeRoom(int bytes) {
         if (buffer.length - limit >= buffer.length / 2) {
             return;
+        }
+        if (pin >= 0 && at - pin + bytes > buffer.length / 2 && buffer.length < most) {
+            buffer = Arrays.copyOf(buffer, (int) Math.min(most, 2L * buffer.length));
+            view = ByteBuffer.wrap(buffer);
         }
         if (pin >= 0 && at - pin + bytes > buffer.length) {
             pin = -1;

@@ -10,7 +10,6 @@ import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.ServerVersion;
 import io.netty.channel.EventLoop;
-import io.netty.channel.EventLoopGroup;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,7 +19,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/** The way to the servers of one deployment: its topology, and connections to its nodes, all on one event loop. Thread-safe. */
+/** The way to the servers of one deployment: its topology, and connections to its nodes, on an event loop for each core. Thread-safe. */
 public final class ServerAccess implements AutoCloseable {
 
     /** What {@code CLIENT LIST} shows for a connection that only asks questions. */
@@ -28,6 +27,9 @@ public final class ServerAccess implements AutoCloseable {
 
     /** What {@code CLIENT LIST} shows for a connection that reads values of a source. */
     public static final String READER = "lockstep-source-reader";
+
+    /** Each has a selector and buffers of its own, and more would not be busy. */
+    private static final int MOST_LOOPS = 16;
 
     /** What a caller wants to know from one server. */
     @FunctionalInterface
@@ -37,43 +39,44 @@ public final class ServerAccess implements AutoCloseable {
 
     private final Deployment deployment;
     private final TopologyWatcher watcher;
-    private final EventLoop loop;
+    private final EventLoops loops;
     private final Runnable closer;
 
-    private ServerAccess(Deployment deployment, TopologyWatcher watcher, EventLoop loop, Runnable closer) {
+    private ServerAccess(Deployment deployment, TopologyWatcher watcher, EventLoops loops, Runnable closer) {
         this.deployment = deployment;
         this.watcher = watcher;
-        this.loop = loop;
+        this.loops = loops;
         this.closer = closer;
     }
 
     /**
      * @param threads for the topology; the caller closes them
-     * @param threadName of the event loop
+     * @param threadName of the event loops
      * @throws dev.lockstep.topology.TopologyException if the deployment cannot be reached
      */
     public static ServerAccess open(Deployment deployment, NetworkThreads threads, String threadName) {
         TopologyWatcher watcher = TopologyWatcher.open(Distance.allowedFor(deployment), threads.resources());
-        return onNewLoop(deployment, watcher, threadName, watcher::close);
+        return onNewLoops(deployment, watcher, threadName, watcher::close);
     }
 
-    /** Another access with the same topology, whose event loop neither delays this one's nor is delayed by it. The caller closes it. */
-    public ServerAccess withOwnLoop(String threadName) {
-        return onNewLoop(deployment, watcher, threadName, () -> {});
+    /** Another access with the same topology, whose event loops neither delay this one's nor are delayed by them. The caller closes it. */
+    public ServerAccess withOwnLoops(String threadName) {
+        return onNewLoops(deployment, watcher, threadName, () -> {});
     }
 
-    private static ServerAccess onNewLoop(
+    private static ServerAccess onNewLoops(
             Deployment deployment, TopologyWatcher watcher, String threadName, Runnable alsoClose) {
-        EventLoopGroup loops = ServerLinkOpener.loops(threadName, 1);
-        return new ServerAccess(deployment, watcher, loops.next(), () -> {
-            loops.shutdownGracefully(0, 1, TimeUnit.SECONDS);
+        EventLoops loops = new EventLoops(
+                threadName, Math.min(MOST_LOOPS, Runtime.getRuntime().availableProcessors()));
+        return new ServerAccess(deployment, watcher, loops, () -> {
+            loops.close();
             alsoClose.run();
         });
     }
 
     /** This access with the credentials, TLS settings and timeouts of another URI. It works until this one is closed. */
     public ServerAccess loggingInAs(Deployment other) {
-        return new ServerAccess(other, watcher, loop, () -> {});
+        return new ServerAccess(other, watcher, loops, () -> {});
     }
 
     public Deployment deployment() {
@@ -183,9 +186,12 @@ public final class ServerAccess implements AutoCloseable {
         }
     }
 
-    /** Begins to connect, for a caller that reads the replies on the event loop. See {@link ServerLinkOpener#open}. */
+    /**
+     * Begins to connect, for a caller that reads the replies on the event loop. Two links may have different loops. See
+     * {@link ServerLinkOpener#open}.
+     */
     public CompletableFuture<ServerLink> link(NodeAddress node, String name, ServerLink.Listener listener) {
-        return opener().open(loop, node, name, listener);
+        return opener().open(loops.forLink(), node, name, listener);
     }
 
     /** @throws RetryLaterException if the {@link #link} fails, or is not made in time; one that comes later is closed */
@@ -207,13 +213,14 @@ public final class ServerAccess implements AutoCloseable {
         }
     }
 
-    /** For a caller that runs on the {@link #loop}, and reconnects there by itself. */
+    /** For a caller that runs on {@link #nextLoop a loop}, and reconnects there by itself. */
     public ServerLinkOpener opener() {
         return new ServerLinkOpener(Distance.allowedFor(deployment));
     }
 
-    public EventLoop loop() {
-        return loop;
+    /** Each of the loops in turn. */
+    public EventLoop nextLoop() {
+        return loops.next();
     }
 
     /** Also ends all connections. */

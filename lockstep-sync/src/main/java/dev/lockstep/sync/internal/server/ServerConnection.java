@@ -130,9 +130,8 @@ public final class ServerConnection implements AutoCloseable {
         List<Reply> replies = new ArrayList<>();
         List<CommandWords> first = commands.subList(0, commands.size() - 1);
         if (!first.isEmpty()) {
-            ByteBuf out = link.buffer(first.stream()
-                    .mapToInt(command -> command.bytes() + 16 * (command.count() + 1))
-                    .sum());
+            ByteBuf out = link.buffer(
+                    first.stream().mapToInt(CommandWords::encodedBytes).sum());
             first.forEach(command -> command.writeTo(out));
             link.send(out, first.size(), replies::add);
         }

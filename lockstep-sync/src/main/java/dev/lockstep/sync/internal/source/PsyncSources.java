@@ -26,7 +26,7 @@ public final class PsyncSources {
     }
 
     public PsyncSource of(String shard, Spool spool, SourceListener listener) {
-        return new PsyncSource(source.opener(), source.loop(), nodesOf(shard), spool, settings, listener);
+        return new PsyncSource(source.opener(), source.nextLoop(), nodesOf(shard), spool, settings, listener);
     }
 
     private PsyncSource.Nodes nodesOf(String name) {

@@ -6,6 +6,8 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.outlet.MemoryBudget;
+import dev.lockstep.sync.internal.outlet.RequestRoom;
 import dev.lockstep.sync.internal.outlet.SlotRouting;
 import dev.lockstep.sync.internal.outlet.StuckKeys;
 import dev.lockstep.sync.internal.outlet.TargetNode;
@@ -52,7 +54,7 @@ class SnapshotCopyIT {
                 LocalDeployment target = LocalRedis.standalone().start();
                 TargetNode outlet = new TargetNode(
                         Received.at(target.primary()),
-                        1 << 20,
+                        new RequestRoom(new MemoryBudget(8 << 20)),
                         System::nanoTime,
                         TIMEOUT,
                         UNLIMITED,

@@ -87,7 +87,7 @@ class ApplyQueueTest {
 
     /** One life of an applier. Returns the frontier that it had written down when it ended, which may be an old one. */
     private static long live(Random random, Source source, Target target, long from, Flaw flaw) {
-        ApplyQueue queue = new ApplyQueue(from, 1 + random.nextInt(4));
+        var queue = new ApplyQueue<>(from, 1 + random.nextInt(4), slot -> slot % 2);
         target.checkpoints.forEach(queue::holds);
         int next = 0;
         while (source.ends.get(next) <= from) {
@@ -108,7 +108,7 @@ class ApplyQueueTest {
                 }
                 case 3, 4 -> {
                     int node = random.nextInt(2);
-                    underWay.addAll(queue.take(slot -> slot % 2 == node, 1 + random.nextInt(20)));
+                    underWay.addAll(queue.take(node, 1 + random.nextInt(20)));
                 }
                 case 5, 6 -> {
                     if (!underWay.isEmpty()) {
@@ -172,30 +172,28 @@ class ApplyQueueTest {
 
     @Test
     void aUnitIsNeverDivided() {
-        ApplyQueue queue = new ApplyQueue(0, 2);
+        var queue = new ApplyQueue<>(0, 2, slot -> slot % 2);
         TargetCommand command = new TargetCommand(0, CommandWords.of("SET", "a", "b"), ExpectedReply.ANY);
         queue.add(10, Map.of(3, List.of(command, command, command)));
         queue.add(20, Map.of(3, List.of(command)));
-        ApplyQueue.Transaction first = queue.take(slot -> true, 1_000).get(0);
+        ApplyQueue.Transaction first = queue.take(1, 1_000).get(0);
         assertThat(first.commands()).hasSize(3);
         assertThat(first.end()).isEqualTo(10);
-        assertThat(queue.take(slot -> true, 1_000))
-                .as("one under way at a time")
-                .isEmpty();
+        assertThat(queue.take(1, 1_000)).as("one under way at a time").isEmpty();
         queue.committed(first);
-        assertThat(queue.take(slot -> true, 1_000)).hasSize(1);
+        assertThat(queue.take(1, 1_000)).hasSize(1);
         assertThat(queue.frontier()).isEqualTo(10);
     }
 
     @Test
     void whatChangesNothingMovesTheFrontierInItsTurn() {
-        ApplyQueue queue = new ApplyQueue(0, 10);
+        var queue = new ApplyQueue<>(0, 10, slot -> slot % 2);
         queue.add(5, Map.of());
         assertThat(queue.frontier()).isEqualTo(5);
         queue.add(10, Map.of(1, List.of(new TargetCommand(0, CommandWords.of("DEL", "a"), ExpectedReply.ANY))));
         queue.add(15, Map.of());
         assertThat(queue.frontier()).isEqualTo(5);
-        queue.committed(queue.take(slot -> true, 1_000).get(0));
+        queue.committed(queue.take(1, 1_000).get(0));
         assertThat(queue.frontier()).isEqualTo(15);
         assertThat(queue.isEmpty()).isTrue();
     }
@@ -203,7 +201,7 @@ class ApplyQueueTest {
     /** From there the stream is read again, and only a unit can be read from its beginning. */
     @Test
     void theFrontierNeverStandsWithinAUnit() {
-        ApplyQueue queue = new ApplyQueue(0, 10);
+        var queue = new ApplyQueue<>(0, 10, slot -> slot % 2);
         queue.holds(3, 100);
         queue.addStep(4, commands(3));
         assertThat(queue.frontier()).isZero();
@@ -211,10 +209,10 @@ class ApplyQueueTest {
         queue.addStep(7, commands(2));
         queue.add(9, Map.of());
         assertThat(queue.isEmpty(Set.of(1))).isFalse();
-        queue.committed(queue.take(slot -> slot == 1, 100).get(0));
+        queue.committed(queue.take(1, 100).get(0));
         assertThat(queue.isEmpty(Set.of(1, 3))).isTrue();
         assertThat(queue.frontier()).isZero();
-        queue.committed(queue.take(slot -> true, 100).get(0));
+        queue.committed(queue.take(0, 100).get(0));
         assertThat(queue.frontier()).isEqualTo(9);
         assertThat(queue.isEmpty()).isTrue();
     }

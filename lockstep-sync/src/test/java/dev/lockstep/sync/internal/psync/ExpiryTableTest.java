@@ -14,7 +14,7 @@ class ExpiryTableTest {
     private static final long NOW = 1_800_000_000_000L;
     private static final long HOUR = 3_600_000;
 
-    private final ExpiryTable table = new ExpiryTable(new SipHash(1, 2));
+    private final ExpiryTable table = new ExpiryTable(new SipHash(1, 2), Long.MAX_VALUE);
 
     private static ByteBuffer key(Object name) {
         return ByteBuffer.wrap(ascii(String.valueOf(name)));

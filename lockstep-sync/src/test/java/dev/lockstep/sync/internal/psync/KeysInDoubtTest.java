@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 
 class KeysInDoubtTest {
 
-    private final KeysInDoubt doubts = new KeysInDoubt(Selection.ALL);
+    private final KeysInDoubt doubts = new KeysInDoubt(Selection.ALL, () -> Long.MAX_VALUE);
 
     private static DatabaseKey key(int database, String name) {
         return DatabaseKey.of(database, name.getBytes(StandardCharsets.UTF_8));
