@@ -232,6 +232,28 @@ async function behindAProxyWithAToken() {
     await watch.stop();
 }
 
+/** The addresses answer as members do. One goes silent, and then another has its number. */
+async function membersAreOneCopy() {
+    const states = [0, 1, 2].map(index => ({ schemaVersion: 1, from: 'redis-cluster://here', to: 'redis-cluster://there', phase: 'live',
+        commandsPerSecond: 1000, lagBytes: 100, lagMillis: 300 * index, member: { index, count: 3 } }));
+    const addresses = await Promise.all(states.map((_, i) =>
+        serve((_, response) => (states[i] ? response.end(JSON.stringify(states[i])) : response.writeHead(503).end()))));
+    const { page, stop } = await startWatch('members', ...addresses.flatMap(address => ['--copy', `large=http://${address}`]));
+    await shows(page, 'h1[data-health=ok]');
+    await shows(page, '#copies .figures', /live.*3,000 commands.*600 ms/);
+    assert.equal(await page.locator('.panel.copy').count(), 1);
+    await look(page, shots, 'members');
+    states[1] = null;
+    await shows(page, '#copies .figures', /incomplete.*member 1\/3.*Behindunknown/);
+    await shows(page, '[data-code=copy-unreachable]', 'ember 1/3 of the copy large does not answer');
+    states[1] = states[0];
+    await shows(page, '[data-code=copy-members]', /ember 0\/3 of the copy large is there twice[^]*ember 1\/3 of the copy large is missing/);
+    await shows(page, '.members [data-status=missing]', '1/3');
+    await look(page, shots, 'member-twice');
+    await page.close();
+    await stop();
+}
+
 async function check() {
     const [shop, standby] = await Promise.all([up('sentinel', '--replicas', '3'), up('standalone', '--replicas', '1')]);
     const primary = shop.dataNodes.find(server => server.role === 'primary');
@@ -269,6 +291,7 @@ async function check() {
     await shows(page, '#announcement', 'No news from watch');
     await look(page, shots, 'no-watch');
     await behindAProxyWithAToken();
+    await membersAreOneCopy();
     await aBackupStops(standby);
     await lagAlarmsAndLoss(standby);
     assert.equal(faults.length, 0, 'the looks have faults');

@@ -3,14 +3,17 @@ package dev.lockstep.watch;
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.watch.CopyState.Comparison;
+import dev.lockstep.watch.WatchState.MemberView;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Decides what is wrong with one running copy. Time is an argument. */
@@ -24,8 +27,9 @@ final class CopyRules {
     private static final String DIFFERS = "copy-differs";
     private static final String UNVERIFIED = "copy-unverified";
     private static final String HINDERED = "copy-hindered";
+    private static final String INCOMPLETE = "copy-members";
 
-    static final List<String> CODES = List.of(UNREACHABLE, HINDERED, BEHIND, DIFFERS, UNVERIFIED);
+    static final List<String> CODES = List.of(UNREACHABLE, INCOMPLETE, HINDERED, BEHIND, DIFFERS, UNVERIFIED);
 
     private final String where;
     private final Duration mostLag;
@@ -41,6 +45,10 @@ final class CopyRules {
 
     /** What the state cannot tell stays as it was, so that no alarm is resolved before its cause is gone. */
     List<Issue> answered(CopyState state, List<Issue> before, long now) {
+        return lasting(found(state, before), before, now);
+    }
+
+    private List<Finding> found(CopyState state, List<Issue> before) {
         List<Finding> found = new ArrayList<>();
         if (state.problem() != null) {
             found.add(finding(
@@ -62,7 +70,7 @@ final class CopyRules {
                     "Raise or remove the copy's --rate, and check the load of the target and of the network."));
         }
         found.addAll(compared(state.comparison(), before));
-        return lasting(found, before, now);
+        return found;
     }
 
     private List<Finding> compared(@Nullable Comparison last, List<Issue> before) {
@@ -112,14 +120,54 @@ final class CopyRules {
 
     /** The copy does not answer, so watch cannot tell whether its problems are gone. It keeps the earlier findings. */
     List<Issue> silent(String why, List<Issue> before, long now) {
-        List<Finding> found = new ArrayList<>();
-        found.add(finding(
+        return keeping(List.of(unreachable(where, why)), Set.of(), before, now);
+    }
+
+    /**
+     * Not every member answers exactly once. The earlier findings stay, because they may be those of a member that does not.
+     *
+     * @param others the state of the members that answer; null if none does
+     */
+    List<Issue> incomplete(List<MemberView> members, @Nullable CopyState others, List<Issue> before, long now) {
+        List<Finding> found = new ArrayList<>(others == null ? List.of() : found(others, before));
+        for (MemberView member : members) {
+            String who = member.member() == null ? where : "member " + member.member() + " of " + where;
+            switch (member.status()) {
+                case MemberView.SILENT -> found.add(unreachable(who, member.url() + ": " + member.silence()));
+                case MemberView.MISSING -> found.add(misplaced(who + " is missing"));
+                case MemberView.TWICE -> found.add(misplaced(who + " is there twice, once at " + member.url()));
+                case MemberView.FOREIGN ->
+                    found.add(misplaced("the sync at " + member.url() + " does not fit the members of " + where));
+                default -> {}
+            }
+        }
+        return keeping(found, others == null ? Set.of() : Set.of(UNREACHABLE, INCOMPLETE), before, now);
+    }
+
+    private Finding unreachable(String who, String why) {
+        return finding(
                 UNREACHABLE,
                 Severity.ERROR,
-                where + " does not answer at " + why,
+                who + " does not answer at " + why,
                 "If the copy has stopped, the target gets no new writes.",
-                "Read the copy's log, and start it again. It continues where it was."));
-        before.stream().filter(issue -> !issue.code().equals(UNREACHABLE)).forEach(issue -> found.add(issue.finding()));
+                "Read the copy's log, and start it again. It continues where it was.");
+    }
+
+    private Finding misplaced(String seen) {
+        return finding(
+                INCOMPLETE,
+                Severity.ERROR,
+                seen,
+                "Some slots may get no new writes at the target, and a cut-over needs every member.",
+                "Run each member once, all with the same number of members. Give watch the address of each under one name.");
+    }
+
+    /** Adds the earlier findings, except those that were found anew, or whose codes are known to be up to date. */
+    private List<Issue> keeping(List<Finding> fresh, Set<String> known, List<Issue> before, long now) {
+        List<Finding> found = new ArrayList<>(fresh);
+        Set<String> replaced = new HashSet<>(known);
+        fresh.forEach(finding -> replaced.add(finding.code()));
+        before.stream().filter(issue -> !replaced.contains(issue.code())).forEach(issue -> found.add(issue.finding()));
         return lasting(found, before, now);
     }
 

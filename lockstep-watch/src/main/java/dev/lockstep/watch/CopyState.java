@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param lagMillis how long the oldest of those bytes has waited; null before the full copy is done
  * @param problem what blocks the copy; null if nothing does
  * @param comparison the last comparison that has ended; null if there was none
+ * @param member null unless the process is one of several; the other fields then cover only its slots
  */
 public record CopyState(
         int schemaVersion,
@@ -28,7 +29,8 @@ public record CopyState(
         @Nullable Long lagBytes,
         @Nullable Long lagMillis,
         @Nullable String problem,
-        @Nullable Comparison comparison) {
+        @Nullable Comparison comparison,
+        @Nullable Member member) {
 
     /** The path at which {@code sync} serves it. */
     static final String PATH = "/api/v1/copy";
@@ -36,6 +38,56 @@ public record CopyState(
     /** Checks that what every release tells is there. */
     public CopyState {
         Json.required(from, to, phase);
+    }
+
+    /** The state of a whole copy. */
+    public CopyState(
+            int schemaVersion,
+            String from,
+            String to,
+            String phase,
+            @Nullable Long keysPerSecond,
+            @Nullable Long commandsPerSecond,
+            @Nullable Long secondsLeft,
+            @Nullable Long lagBytes,
+            @Nullable Long lagMillis,
+            @Nullable String problem,
+            @Nullable Comparison comparison) {
+        this(
+                schemaVersion,
+                from,
+                to,
+                phase,
+                keysPerSecond,
+                commandsPerSecond,
+                secondsLeft,
+                lagBytes,
+                lagMillis,
+                problem,
+                comparison,
+                null);
+    }
+
+    /**
+     * One of the processes that share a copy.
+     *
+     * @param index from 0
+     */
+    public record Member(int index, int count) {
+        private static final int MOST = 10_000;
+
+        /** Checks the range, because watch lists every member that an answer claims to exist. */
+        public Member {
+            if (index < 0 || index >= count || count > MOST) {
+                throw new IllegalArgumentException(index + "/" + count);
+            }
+        }
+
+        /** Such as {@code 0/3}. */
+        @Override
+        public String toString() {
+            return index + "/" + count;
+        }
     }
 
     /**

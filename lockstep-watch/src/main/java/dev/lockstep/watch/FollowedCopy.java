@@ -1,6 +1,8 @@
 package dev.lockstep.watch;
 
+import dev.lockstep.watch.CopyMembers.Answer;
 import dev.lockstep.watch.WatchState.CopyView;
+import dev.lockstep.watch.WatchState.MemberView;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.net.URI;
@@ -10,29 +12,34 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 
-/** One running copy under watch: asks its {@link CopyServer}, one question at a time. */
+/** One running copy under watch: asks the {@link CopyServer} of each of its members, one round of questions at a time. */
 final class FollowedCopy {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
     private static final String NO_SYNC = "its answer is not that of a sync";
 
     private final String name;
-    private final URI url;
+    private final List<URI> urls;
     private final Supplier<@Nullable String> token;
     private final CopyRules rules;
+    private final AtomicReferenceArray<Answer> answers;
     private final AtomicBoolean asking = new AtomicBoolean();
     private volatile CopyView view;
 
-    FollowedCopy(String name, URI url, Supplier<@Nullable String> token, Duration mostLag, List<Issue> stored) {
+    FollowedCopy(String name, List<URI> urls, Supplier<@Nullable String> token, Duration mostLag, List<Issue> stored) {
         this.name = name;
-        this.url = url;
+        this.urls = List.copyOf(urls);
         this.token = token;
         this.rules = new CopyRules(name, mostLag);
-        this.view = view(false, stored, null);
+        this.answers = new AtomicReferenceArray<>(urls.size());
+        this.view = view(false, stored, null, List.of());
     }
 
     CopyView view() {
@@ -41,33 +48,54 @@ final class FollowedCopy {
 
     void duty(Executor threads, Clock clock) {
         if (asking.compareAndSet(false, true)) {
-            threads.execute(() -> {
-                try {
-                    look(clock);
-                } finally {
-                    asking.set(false);
-                }
-            });
+            AtomicInteger open = new AtomicInteger(urls.size());
+            IntStream.range(0, urls.size())
+                    .forEach(place -> threads.execute(() -> {
+                        answers.set(place, answer(urls.get(place), answers.get(place)));
+                        if (open.decrementAndGet() == 0) {
+                            try {
+                                judge(clock.millis());
+                            } finally {
+                                asking.set(false);
+                            }
+                        }
+                    }));
         }
     }
 
-    private void look(Clock clock) {
-        List<Issue> before = view.findings();
+    private Answer answer(URI url, @Nullable Answer before) {
         try {
-            CopyState state = ask();
-            view = view(true, rules.answered(state, before, clock.millis()), state);
+            return new Answer(url.toString(), ask(url), null);
         } catch (IOException
                 | RuntimeException e) { // whatever went wrong, the last answer must not pass for the present
             String why = e instanceof UnknownHostException ? "its host name does not resolve" : e.getMessage();
-            view = view(false, rules.silent(url + ": " + why, before, clock.millis()), view.state());
+            return new Answer(url.toString(), before == null ? null : before.state(), String.valueOf(why));
         }
     }
 
-    private CopyView view(boolean reached, List<Issue> issues, @Nullable CopyState state) {
-        return new CopyView(name, url.toString(), Issue.health(Issue.worst(issues)), reached, issues, List.of(), state);
+    private void judge(long now) {
+        List<Issue> before = view.findings();
+        List<Answer> all =
+                IntStream.range(0, urls.size()).mapToObj(answers::get).toList();
+        List<MemberView> members = CopyMembers.of(all);
+        Answer first = all.get(0);
+        CopyState state = members.isEmpty() && first.silence() == null ? first.state() : CopyMembers.together(members);
+        if (state != null && CopyMembers.isComplete(members)) {
+            view = view(true, rules.answered(state, before, now), state, members);
+        } else {
+            List<Issue> issues = members.isEmpty()
+                    ? rules.silent(first.url() + ": " + first.silence(), before, now)
+                    : rules.incomplete(members, state, before, now);
+            view = view(false, issues, state == null ? view.state() : state, members);
+        }
     }
 
-    private CopyState ask() throws IOException {
+    private CopyView view(boolean reached, List<Issue> issues, @Nullable CopyState state, List<MemberView> members) {
+        String health = Issue.health(Issue.worst(issues));
+        return new CopyView(name, urls.get(0).toString(), health, reached, issues, List.of(), state, members);
+    }
+
+    private CopyState ask(URI url) throws IOException {
         HttpReply reply =
                 Http.get(URI.create(url.toString().replaceFirst("/+$", "") + CopyState.PATH), token.get(), TIMEOUT);
         if (reply.status() < 0) { // no HTTP

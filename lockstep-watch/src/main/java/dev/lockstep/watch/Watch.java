@@ -91,9 +91,9 @@ public final class Watch implements AutoCloseable {
             settings.deployments.forEach((name, deployment) ->
                     follow(name, deployment, stored.getOrDefault(name, Stored.EMPTY), settings.replicaLag));
             stored.forEach((name, each) -> alarmed.put(name, each.alarmed()));
-            settings.copies.forEach((name, url) -> {
+            settings.copies.forEach((name, urls) -> {
                 List<Issue> issues = stored.getOrDefault(name, Stored.EMPTY).present();
-                copies.add(new FollowedCopy(name, url, settings.access::token, settings.copyLag, issues));
+                copies.add(new FollowedCopy(name, urls, settings.access::token, settings.copyLag, issues));
             });
             settings.backups.forEach((name, backup) -> {
                 List<Issue> issues = stored.getOrDefault(name, Stored.EMPTY).present();

@@ -6,6 +6,7 @@ import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.watch.WatchState.BackupView;
 import dev.lockstep.watch.WatchState.CopyView;
 import dev.lockstep.watch.WatchState.DeploymentState;
+import dev.lockstep.watch.WatchState.MemberView;
 import dev.lockstep.watch.WatchState.NodeState;
 import dev.lockstep.watch.WatchState.ShardState;
 import io.micrometer.core.instrument.Counter;
@@ -14,9 +15,11 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Tags;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** One state as meters. What the client or {@code sync} measures too has their name here. docs/watch.md lists them. */
@@ -42,6 +45,7 @@ final class WatchMeters {
             entry("replica.lag.bytes", "How much of its primary's stream the replica lacks"),
             entry("replica.lag.seconds", "For how long, at least, the replica has lacked a write"),
             entry("sync.up", "1 if the copy answers"),
+            entry("sync.member.up", "1 if the member of the copy answers, and only once"),
             entry("sync.lag.bytes", "How much of the source's stream the target lacks"),
             entry("sync.lag.seconds", "How long the oldest pending write has waited in the copy"),
             entry("verify.different", "Keys that differed in the copy's last comparison"),
@@ -101,6 +105,16 @@ final class WatchMeters {
         Tags tags = Tags.of("name", copy.name());
         add(tags, copy.findings(), copy.accepted(), copy.examined());
         flag("sync.up", tags, copy.reached());
+        Set<CopyState.Member> listed = new HashSet<>();
+        for (MemberView each : copy.members()) {
+            CopyState.Member member = each.member();
+            if (member != null && !each.status().equals(MemberView.FOREIGN) && listed.add(member)) {
+                flag(
+                        "sync.member.up",
+                        tags.and("member", "" + member.index()),
+                        each.status().equals(MemberView.ANSWERS));
+            }
+        }
         CopyState state = copy.state();
         if (state != null && copy.reached()) {
             gauge("sync.lag.bytes", tags, state.lagBytes());

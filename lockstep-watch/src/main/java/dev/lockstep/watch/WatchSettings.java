@@ -29,7 +29,7 @@ public final class WatchSettings {
     final Access access;
     final Path history;
     final Map<String, Deployment> deployments = new LinkedHashMap<>();
-    final Map<String, URI> copies = new LinkedHashMap<>();
+    final Map<String, List<URI>> copies = new LinkedHashMap<>();
     final Map<String, Backup> backups = new LinkedHashMap<>();
     final List<AlarmReceiver> receivers = new ArrayList<>();
     final List<Acceptance> acceptances = new ArrayList<>();
@@ -54,10 +54,18 @@ public final class WatchSettings {
         return this;
     }
 
-    /** Follows the copy whose {@link CopyServer} has this URL. Without a name it has its host and port. */
+    /** Follows the copy whose {@link CopyServer} has this URL. Without a name it has its host and port. The members of a copy share a name. */
     public WatchSettings copy(@Nullable String name, String url) {
         URI uri = Http.address(url, "The address of a copy");
-        copies.put(free(name == null ? uri.getRawAuthority() : name), uri);
+        List<URI> members = name == null ? null : copies.get(name);
+        if (members == null) {
+            copies.put(free(name == null ? uri.getRawAuthority() : name), new ArrayList<>(List.of(uri)));
+        } else if (members.contains(uri)) {
+            throw new IllegalArgumentException(
+                    "The copy " + name + " has an address twice. Expected one for each member");
+        } else {
+            members.add(uri);
+        }
         return this;
     }
 

@@ -94,7 +94,9 @@ record WatchState(
     /**
      * One running copy.
      *
-     * @param state its last answer; null if it never gave one
+     * @param reached whether it answers; with members, whether each does so exactly once
+     * @param state its last answer, or that of its members together; null if it never gave one
+     * @param members empty for a copy of one process
      */
     record CopyView(
             String name,
@@ -103,7 +105,8 @@ record WatchState(
             boolean reached,
             List<Issue> findings,
             List<Accepted> accepted,
-            @Nullable CopyState state) {
+            @Nullable CopyState state,
+            List<MemberView> members) {
 
         /** Whether it has answered, or has been silent long enough for a finding. */
         boolean examined() {
@@ -111,8 +114,33 @@ record WatchState(
         }
 
         CopyView with(Verdict verdict) {
-            return new CopyView(name, url, verdict.health(), reached, verdict.findings(), verdict.accepted(), state);
+            return new CopyView(
+                    name, url, verdict.health(), reached, verdict.findings(), verdict.accepted(), state, members);
         }
+    }
+
+    /**
+     * One member of a copy, or one of its addresses.
+     *
+     * @param member null if it is not known
+     * @param url null if it is missing
+     * @param silence why its address does not answer; null if it does
+     * @param state its last answer; null if it never gave one
+     */
+    record MemberView(
+            CopyState.@Nullable Member member,
+            @Nullable String url,
+            String status,
+            @Nullable String silence,
+            @Nullable CopyState state) {
+
+        static final String ANSWERS = "answers";
+        static final String SILENT = "silent";
+        static final String MISSING = "missing";
+        static final String TWICE = "twice";
+
+        /** It is no member, or one of another number of members. */
+        static final String FOREIGN = "foreign";
     }
 
     /** One backup, with the facts of its last {@link BackupReport}. */

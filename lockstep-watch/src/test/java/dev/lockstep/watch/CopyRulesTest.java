@@ -52,7 +52,7 @@ class CopyRulesTest {
         assertThat(lasting(compared(1, "different", 3))).containsExactly("copy-differs");
         CopyState failed = compared(2, "failed", 0);
         assertThat(lasting(failed)).containsExactly("copy-differs");
-        CopyView view = new CopyView("standby", "url", "error", true, issues, List.of(), failed);
+        CopyView view = new CopyView("standby", "url", "error", true, issues, List.of(), failed, List.of());
         WatchState all = new WatchState(
                 1, "", Instant.EPOCH, "error", true, List.of(), List.of(view), List.of(), List.of(), List.of());
         assertThat(HttpReply.metrics(registry -> WatchMeters.bind(all, 0, registry))

@@ -37,7 +37,16 @@ class FollowedCopyTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "null", "{}", "<html>", "{\"schemaVersion\":1}", LEAST + ",\"comparison\":{}}"})
+    @ValueSource(
+            strings = {
+                "",
+                "null",
+                "{}",
+                "<html>",
+                "{\"schemaVersion\":1}",
+                LEAST + ",\"comparison\":{}}",
+                LEAST + ",\"member\":{}}"
+            })
     void anotherServerIsNoCopy(String body) throws IOException {
         assertThat(why(view(OK + body, false))).endsWith("its answer is not that of a sync");
     }
@@ -71,7 +80,8 @@ class FollowedCopyTest {
                     .start();
             Issue before = new Issue("copy-unreachable", "error", "the copy x", null, null, "", "", "", Instant.EPOCH);
             URI url = URI.create("http://127.0.0.1:" + server.getLocalPort());
-            FollowedCopy copy = new FollowedCopy("x", url, () -> null, Duration.ofSeconds(10), List.of(before));
+            FollowedCopy copy =
+                    new FollowedCopy("x", List.of(url), () -> null, Duration.ofSeconds(10), List.of(before));
             copy.duty(Runnable::run, Clock.systemUTC());
             return copy.view();
         }

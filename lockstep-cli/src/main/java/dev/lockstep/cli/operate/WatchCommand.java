@@ -47,7 +47,8 @@ public final class WatchCommand implements Callable<Integer> {
     @Option(
             names = "--copy",
             paramLabel = "[NAME=]URL",
-            description = "The address of a running sync --listen, such as http://127.0.0.1:9641. May be repeated.",
+            description = "The address of a running sync --listen, such as http://127.0.0.1:9641. May be repeated."
+                    + " Give the members of a copy the same NAME.",
             order = 1)
     private List<String> copies = new ArrayList<>();
 

@@ -117,6 +117,20 @@ Read the copy's log, and start it again
     请查看同步任务的日志，然后重新启动它
 It continues where it was
     它会从中断处继续
+member {} of {}
+    {2} 的成员 {1}
++ member {}: {}
+    成员 {1}：{2}
+{} is there twice, once at {}
+    {1} 重复出现，其中一个在 {2}
+the sync at {} does not fit the members of {}
+    {1} 上的 sync 与 {2} 的成员不匹配
+Some slots may get no new writes at the target, and a cut-over needs every member
+    目标端的部分槽可能收不到新的写入，而且割接需要每个成员都在
+Run each member once, all with the same number of members
+    请让每个成员只运行一份，并使用相同的成员总数
+Give watch the address of each under one name
+    请用同一个名称把每个成员的地址告诉 watch
 {} has not answered for a minute
     {1} 已有一分钟没有响应
 its answer is not that of a sync
