@@ -10,6 +10,10 @@ data:
       - 'source=redis://source.example:6379?passwordFile=/run/secrets/lockstep/source-password'
     copy:
       - 'standby=http://lockstep-sync:9641'
+      # With sync-members.yaml, these instead:
+      # - 'standby=http://lockstep-members-0.lockstep-members:9641'
+      # - 'standby=http://lockstep-members-1.lockstep-members:9641'
+      # - 'standby=http://lockstep-members-2.lockstep-members:9641'
     alarm:
       - 'slack=file:/run/secrets/lockstep-alarm/url'
     listen: '0.0.0.0:9640'

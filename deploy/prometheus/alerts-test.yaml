@@ -159,6 +159,31 @@ tests:
         exp_samples:
           - {labels: '{alertname="LockstepDown"}', value: 1}
 
+  - name: the pod of one member is gone, replaced, and then down
+    interval: 1m
+    input_series:
+      - {series: 'up{job="m", instance="a"}', values: 1x50}
+      - {series: 'lockstep_sync_hindered{job="m", instance="a"}', values: 0x50}
+      - {series: 'lockstep_sync_members{job="m", instance="a", member="0"}', values: 2x50}
+      - {series: 'up{job="m", instance="old"}', values: 1x4 stale}
+      - {series: 'lockstep_sync_hindered{job="m", instance="old"}', values: 0x4 stale}
+      - {series: 'lockstep_sync_members{job="m", instance="old", member="1"}', values: 2x4 stale}
+      - {series: 'up{job="m", instance="new"}', values: _x20 1x9 0x20}
+      - {series: 'lockstep_sync_hindered{job="m", instance="new"}', values: _x20 0x9 stale}
+      - {series: 'lockstep_sync_members{job="m", instance="new", member="1"}', values: _x20 2x9 stale}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 18m
+        exp_samples:
+          - {labels: '{alertname="LockstepMemberMissing"}', value: 1}
+      - expr: *firing
+        eval_time: 28m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="LockstepDown"}', value: 1}
+
   - name: a hindered copy is not also behind
     interval: 1m
     input_series:

@@ -78,6 +78,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The copy at {{ $labels.instance }} is more than 10 s behind, or has not caught up yet.'
+      # LockstepGone is content with one member. This needs a job for each copy. A member that is down is left to LockstepDown.
+      - alert: LockstepMemberMissing
+        expr: |
+          max by (job) (lockstep_sync_members) - count by (job) (group by (job, member) (
+            lockstep_sync_members or last_over_time(lockstep_sync_members[1d]) and on (job, instance) up == 0
+          )) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The copy of the job {{ $labels.job }} lacks {{ $value }} of its members. Find out why they do not start.'
       - alert: LockstepCopyDiffers
         expr: lockstep_verify_different > 0 and lockstep_verify_age_seconds
         labels: {severity: critical}
