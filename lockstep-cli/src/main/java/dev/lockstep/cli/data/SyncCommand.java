@@ -10,6 +10,7 @@ import dev.lockstep.cli.shared.TypedSize;
 import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Load;
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.OrderedCutOver;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.Sync;
@@ -68,6 +69,7 @@ import picocli.CommandLine.Option;
 public final class SyncCommand implements Callable<Integer> {
     private static final Duration SECOND = Duration.ofSeconds(1);
     private static final List<String> NOT_FOR_FILES = List.of(
+            "--member",
             "--spool",
             "--spool-size",
             "--ignore-source-memory",
@@ -89,6 +91,16 @@ public final class SyncCommand implements Callable<Integer> {
 
     @Mixin
     private final KeyChoice keys = new KeyChoice();
+
+    @Option(
+            names = "--member",
+            paramLabel = "I/N",
+            description =
+                    "Share the copy of a cluster among N processes, each with its own --spool. This one is number I,"
+                            + " from 0 to N-1, and copies only its own slots. Default: one process copies all.",
+            converter = TypedMember.class,
+            order = 11)
+    private Member member = Member.ONLY;
 
     @Option(
             names = "--spool",
@@ -272,8 +284,9 @@ public final class SyncCommand implements Callable<Integer> {
             throw common.misuse("--existing keep is for --from file:PATH and for restore: a copy that follows"
                     + " its source must be the only writer of its keys. Choose fail or replace");
         }
-        SyncSettings settings =
-                common.checked(() -> settings(Sync.from(pair.from()).to(pair.to())));
+        refuseWhatNoMemberCanDo();
+        SyncSettings settings = common.checked(
+                () -> settings(Sync.from(pair.from()).to(pair.to())).member(member));
         Optional<Access> access = common.checked(serviceOptions::access);
         Verify verify = common.checked(() -> comparison().rate(serviceOptions.verifyRate()));
         if (dryRun) {
@@ -284,6 +297,19 @@ public final class SyncCommand implements Callable<Integer> {
                 untilCaughtUp || cutOver ? ExitCode.INTERRUPTED : ExitCode.OK,
                 () -> run(settings, access, verify, log, output),
                 () -> log.stopped(spool == null ? Path.of("lockstep-spool") : spool));
+    }
+
+    private void refuseWhatNoMemberCanDo() {
+        if (common.isGiven("--member") && cutOver) {
+            throw common.misuse(
+                    "--cut-over cannot go with --member, because one pause must cover all members. Leave them"
+                            + " running, and use '" + Output.commandName() + " cut-over --to TARGET'");
+        }
+        if (common.isGiven("--member") && existing == Existing.WIPE) {
+            throw common.misuse(
+                    "--existing wipe cannot go with --member, because it would remove what the other members have"
+                            + " copied. Empty the target before you start the first member, and leave the option out");
+        }
     }
 
     private int load(Output output) throws Exception {
@@ -335,11 +361,12 @@ public final class SyncCommand implements Callable<Integer> {
 
     private ExitCode run(SyncSettings settings, Optional<Access> access, Verify verify, SyncLog log, Output output)
             throws InterruptedException {
-        SyncSpeed speed = new SyncSpeed(pair.from().toString(), pair.to().toString());
-        try (SyncService service = new SyncService(speed)) {
+        SyncSpeed speed = new SyncSpeed(pair.from().toString(), pair.to().toString(), member);
+        try (SyncService service = new SyncService(speed, member)) {
             // First, so that a port that is taken leaves the servers untouched.
             access.map(service::listen).ifPresent(uri -> log.note("Listening on " + uri));
-            log.info("Copying from " + pair.from() + " to " + pair.to());
+            log.info("Copying from " + pair.from() + " to " + pair.to()
+                    + (member.isOnly() ? "" : " as member " + member));
             try (Sync sync = settings.listener(log).start()) {
                 log.follow(sync);
                 service.follow(sync);

@@ -1,6 +1,7 @@
 package dev.lockstep.cli.data;
 
 import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.watch.CopyState;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -9,10 +10,17 @@ import org.jspecify.annotations.Nullable;
  *
  * @param elapsedMillis since this process began
  * @param inStep whether the full copy is done, and the target has reached the source's last known offset
- * @param shards the shards of the source
+ * @param shards the shards of the source; of a member, those that it follows
+ * @param member null for a copy of one process
  */
 record SyncFacts(
-        int schemaVersion, String from, String to, long elapsedMillis, boolean inStep, List<ShardFacts> shards) {
+        int schemaVersion,
+        String from,
+        String to,
+        long elapsedMillis,
+        boolean inStep,
+        List<ShardFacts> shards,
+        CopyState.@Nullable Member member) {
 
     static boolean isFollowing(SyncProgress.Phase phase) {
         return phase == SyncProgress.Phase.CATCH_UP || phase == SyncProgress.Phase.LIVE;

@@ -1,5 +1,6 @@
 package dev.lockstep.cli.data;
 
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncMeters;
 import dev.lockstep.sync.SyncProgress;
@@ -7,6 +8,7 @@ import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.watch.Access;
 import dev.lockstep.watch.CopyServer;
 import dev.lockstep.watch.CopyState;
+import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.net.URI;
 import java.time.Duration;
@@ -18,12 +20,14 @@ final class SyncService implements AutoCloseable {
     private static final SyncProgress NOT_BEGUN = new SyncProgress(Duration.ZERO, List.of());
 
     private final SyncSpeed speed;
+    private final Member member;
     private volatile @Nullable Sync sync;
     private volatile @Nullable RepeatedComparison comparison;
     private @Nullable CopyServer server;
 
-    SyncService(SyncSpeed speed) {
+    SyncService(SyncSpeed speed, Member member) {
         this.speed = speed;
+        this.member = member;
     }
 
     /** Starts the server, which says "connecting" until there is a copy to {@link #follow}. */
@@ -64,6 +68,12 @@ final class SyncService implements AutoCloseable {
         Sync running = sync;
         if (running != null) {
             SyncMeters.of(running).bindTo(registry);
+            if (!member.isOnly()) {
+                Gauge.builder("lockstep.sync.members", member::count)
+                        .description("How many members the copy has; the label says which one this is")
+                        .tag("member", Integer.toString(member.index()))
+                        .register(registry);
+            }
         }
         RepeatedComparison repeated = comparison;
         if (repeated != null) {

@@ -1,6 +1,7 @@
 package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.data.SyncFacts.ShardFacts;
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.watch.CopyState;
 import java.time.Duration;
@@ -26,6 +27,7 @@ final class SyncSpeed {
 
     private final String from;
     private final String to;
+    private final CopyState.@Nullable Member member;
     private final Map<String, ArrayDeque<Sample>> samples = new HashMap<>();
 
     /** The progress of one shard at one moment. */
@@ -36,9 +38,10 @@ final class SyncSpeed {
         }
     }
 
-    SyncSpeed(String from, String to) {
+    SyncSpeed(String from, String to, Member member) {
         this.from = from;
         this.to = to;
+        this.member = member.isOnly() ? null : new CopyState.Member(member.index(), member.count());
     }
 
     synchronized SyncFacts facts(SyncProgress now) {
@@ -56,12 +59,15 @@ final class SyncSpeed {
                                     bytes(progress) - bytes(oldest.progress()),
                                     now.elapsed().minus(oldest.at()))));
         }
-        return new SyncFacts(1, from, to, now.elapsed().toMillis(), now.isInStep(), shards);
+        return new SyncFacts(1, from, to, now.elapsed().toMillis(), now.isInStep(), shards, member);
     }
 
     /** The sum over all shards, with the phase and the times of the shard that is furthest behind. */
     synchronized CopyState state(SyncProgress now, CopyState.@Nullable Comparison comparison) {
         List<ShardFacts> shards = facts(now).shards();
+        if (shards.isEmpty() && now.isInStep()) { // a member without a shard
+            return new CopyState(1, from, to, "live", null, 0L, null, 0L, 0L, null, comparison, member);
+        }
         SyncProgress.Phase phase = now.lanes().stream()
                 .map(SyncProgress.Lane::phase)
                 .min(Comparator.naturalOrder())
@@ -84,7 +90,8 @@ final class SyncSpeed {
                         .map(shard -> (shards.size() > 1 ? shard.shard() + ": " : "") + shard.problem())
                         .findFirst()
                         .orElse(null),
-                comparison);
+                comparison,
+                member);
     }
 
     private @Nullable Long commandsPerSecond(SyncProgress.Lane progress, Duration at) {

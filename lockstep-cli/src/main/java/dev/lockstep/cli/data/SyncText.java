@@ -24,8 +24,8 @@ final class SyncText {
 
     static List<AttributedString> lines(SyncFacts facts) {
         List<AttributedString> lines = new ArrayList<>();
-        lines.add(new AttributedString(
-                "from " + facts.from() + "  to " + facts.to() + "  for " + seconds(facts.elapsedMillis() / MILLIS)));
+        lines.add(new AttributedString("from " + facts.from() + "  to " + facts.to() + member(facts) + "  for "
+                + seconds(facts.elapsedMillis() / MILLIS)));
         lines.add(AttributedString.EMPTY);
         Table table = new Table("SHARD", "PHASE", ">SNAPSHOT", ">KEYS", ">RATE", ">LEFT", ">LAG", ">FOR", "PROBLEM");
         for (ShardFacts shard : facts.shards()) {
@@ -45,8 +45,14 @@ final class SyncText {
     }
 
     static String line(SyncFacts facts) {
-        return seconds(facts.elapsedMillis() / MILLIS) + "  "
-                + facts.shards().stream().map(SyncText::text).collect(Collectors.joining("; "));
+        return seconds(facts.elapsedMillis() / MILLIS) + member(facts) + "  "
+                + (facts.shards().isEmpty() && facts.inStep()
+                        ? "no shard to copy"
+                        : facts.shards().stream().map(SyncText::text).collect(Collectors.joining("; ")));
+    }
+
+    private static String member(SyncFacts facts) {
+        return facts.member() == null ? "" : "  member " + facts.member();
     }
 
     private static String text(ShardFacts shard) {

@@ -2,6 +2,7 @@ package dev.lockstep.cli.data;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.SyncProgress.Lane;
 import dev.lockstep.sync.SyncProgress.Phase;
@@ -14,7 +15,7 @@ import org.junit.jupiter.api.Test;
 class SyncTextTest {
     private static final long MIB = 1 << 20;
 
-    private final SyncSpeed pace = new SyncSpeed("redis://127.0.0.1:1", "redis://127.0.0.1:2");
+    private final SyncSpeed pace = new SyncSpeed("redis://127.0.0.1:1", "redis://127.0.0.1:2", Member.ONLY);
 
     private SyncFacts at(long seconds, Lane... lanes) {
         return pace.facts(new SyncProgress(Duration.ofSeconds(seconds), List.of(lanes)));

@@ -7,6 +7,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import dev.lockstep.cli.Main;
 import dev.lockstep.cli.Run;
+import dev.lockstep.sync.Member;
 import java.io.IOException;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
@@ -178,13 +179,45 @@ class ConfigOptionTest {
                 .contains("given twice");
     }
 
+    private String fileIn(String manifest) throws IOException {
+        return file(
+                manifest.replaceFirst("(?s).*?yaml: \\|\n(.*?)---.*", "$1").replaceAll("\\?passwordFile=[^']*", ""));
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {"sync", "backup", "watch"})
     void theFileInAManifestCanBeRead(String command) throws IOException {
-        String options = Files.readString(Path.of("../deploy/kubernetes", command + ".yaml"))
-                .replaceFirst("(?s).*?yaml: \\|\n(.*?)---.*", "$1")
-                .replaceAll("\\?passwordFile=[^']*", "");
-        assertThat(parse(command, "--config", file(options)).matchedOptions()).hasSizeGreaterThan(2);
+        String manifest = Files.readString(Path.of("../deploy/kubernetes", command + ".yaml"));
+        assertThat(parse(command, "--config", fileIn(manifest)).matchedOptions())
+                .hasSizeGreaterThan(2);
+    }
+
+    @Test
+    void eachPodOfTheStatefulSetIsOneOfAsManyMembersAsThereArePods() throws IOException {
+        String manifest = Files.readString(Path.of("../deploy/kubernetes/sync-members.yaml"));
+        int pods = Integer.parseInt(manifest.replaceFirst("(?s).*\n  replicas: (\\d+).*", "$1"));
+        String variable = manifest.replaceFirst("(?s).*- name: (\\w+)[^-]+apps.kubernetes.io/pod-index.*", "$1");
+        for (int pod = 0; pod < pods; pod++) {
+            String args = manifest.replaceFirst("(?s).*args: \\[(.*?)].*", "$1")
+                    .replace("'", "")
+                    .replace("$(" + variable + ")", "" + pod)
+                    .replace("/etc/lockstep/sync.yaml", fileIn(manifest));
+            assertThat(parse(args.split(", ", -1)).matchedOptionValue("--member", Member.ONLY))
+                    .isEqualTo(new Member(pod, pods));
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            member: 3/3                   | the last one is 2/3
+            member: 1                     | such as 0/3
+            member: 0/3;cut-over: true    | cut-over --to TARGET
+            member: 0/3;existing: wipe    | Empty the target before
+            """)
+    void aMemberThatCannotBeIsRefusedBeforeAnyServerIsAsked(String lines, String advice) throws IOException {
+        Run run = Run.of("sync", "--config", file(PAIR + lines.replace(';', '\n')));
+        assertThat(run.code()).isEqualTo(2);
+        assertThat(run.err()).contains(advice);
     }
 
     @Test
