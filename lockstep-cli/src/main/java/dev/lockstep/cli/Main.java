@@ -5,6 +5,7 @@ import dev.lockstep.cli.shared.FailureHandler;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.ParsingConverter;
 import dev.lockstep.cli.shared.TypedDuration;
+import dev.lockstep.sync.Member;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.TypedPath;
@@ -40,6 +41,7 @@ public final class Main {
         CommandLine commandLine = new CommandLine(new LockstepCommand())
                 .registerConverter(Path.class, new ParsingConverter<>(TypedPath::of))
                 .registerConverter(NodeAddress.class, new ParsingConverter<>(NodeAddress::parse))
+                .registerConverter(Member.class, new ParsingConverter<>(Member::parse))
                 .registerConverter(Deployment.class, new DeploymentConverter())
                 .registerConverter(Duration.class, new TypedDuration())
                 .setCommandName(Output.commandName())

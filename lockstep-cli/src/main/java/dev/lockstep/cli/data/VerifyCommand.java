@@ -8,6 +8,7 @@ import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.FileCheck;
 import dev.lockstep.sync.FolderCheck;
 import dev.lockstep.sync.Load;
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult;
@@ -63,6 +64,7 @@ public final class VerifyCommand implements Callable<Integer> {
             "--map-database",
             "--map-prefix",
             "--copy-name",
+            "--member",
             "--rate",
             "--patience",
             "--name",
@@ -94,6 +96,13 @@ public final class VerifyCommand implements Callable<Integer> {
 
     @Mixin
     private final KeyChoice keys = new KeyChoice();
+
+    @Option(
+            names = "--member",
+            paramLabel = "I/N",
+            description = "Compare only share I of N, from 0/N on. The N runs together compare each key once.",
+            order = 6)
+    private Member member = Member.ONLY;
 
     @Option(
             names = "--rate",
@@ -164,7 +173,7 @@ public final class VerifyCommand implements Callable<Integer> {
         VerifyFacts compared = null;
         if (load != null && verify != null && check.verdict().compareTo(FileCheck.Verdict.GAPS) <= 0) {
             load.listener(progress).run();
-            compared = VerifyFacts.of(pair, keys, compare(verify, output));
+            compared = VerifyFacts.of(pair, keys, member, compare(verify, output));
         }
         FolderFacts.Age age = maxAge == null ? null : FolderFacts.Age.of(folderCheck.restores(), maxAge, Instant.now());
         FolderFacts facts = FolderFacts.of(check, compared, age);
@@ -189,14 +198,15 @@ public final class VerifyCommand implements Callable<Integer> {
 
     private Verify plan() {
         common.refuse(
-                folder == null ? List.of("--deep", "--max-age") : List.of("--fail-on-empty"),
+                folder == null ? List.of("--deep", "--max-age") : List.of("--fail-on-empty", "--member"),
                 folder == null ? "two deployments; name a FOLDER too" : "a FOLDER");
         for (String option : List.of("--from", "--to")) {
             if (!common.isGiven(option)) {
                 throw common.misuse("Missing required option: '" + option + "=URI'");
             }
         }
-        Verify verify = keys.applyTo(Verify.between(pair.from(), pair.to())).lose(lose);
+        Verify verify =
+                keys.applyTo(Verify.between(pair.from(), pair.to())).lose(lose).member(member);
         verify = rate == null ? verify : verify.rate(rate);
         verify = named == null ? verify : verify.named(named);
         return patience == null ? verify : verify.patience(patience);
@@ -210,7 +220,7 @@ public final class VerifyCommand implements Callable<Integer> {
 
     private ExitCode run(Verify verify, Output output) throws InterruptedException {
         VerifyResult result = compare(verify, output);
-        VerifyFacts facts = VerifyFacts.of(pair, keys, result);
+        VerifyFacts facts = VerifyFacts.of(pair, keys, member, result);
         output.result(facts, facts::print);
         return switch (result.verdict()) {
             case EQUAL -> failOnEmpty && result.keys() == 0 ? ExitCode.FAILURE : ExitCode.OK;

@@ -2,12 +2,14 @@ package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.Table;
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.verify.Difference;
 import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.Deployment;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The result of a comparison, as text and as JSON.
@@ -19,6 +21,7 @@ import java.util.stream.Collectors;
  * @param functions what differs between the functions, in words
  * @param doubts why keys may have been overlooked, in words
  * @param noKeyChosen whether patterns were given and no key of either side matches them
+ * @param member such as 0/3, if only its share was compared
  */
 record VerifyFacts(
         int schemaVersion,
@@ -33,10 +36,11 @@ record VerifyFacts(
         List<String> functions,
         List<String> doubts,
         long elapsedMillis,
-        boolean noKeyChosen) {
+        boolean noKeyChosen,
+        @Nullable String member) {
 
-    static VerifyFacts of(DeploymentPair pair, KeyChoice keys, VerifyResult result) {
-        return of(pair.from(), pair.to(), keys.isByPattern(), result);
+    static VerifyFacts of(DeploymentPair pair, KeyChoice keys, Member member, VerifyResult result) {
+        return of(pair.from().toString(), pair.to().toString(), keys.isByPattern(), member, result);
     }
 
     static VerifyFacts of(Deployment from, Deployment to, boolean byPattern, VerifyResult result) {
@@ -44,6 +48,10 @@ record VerifyFacts(
     }
 
     static VerifyFacts of(String from, String to, boolean byPattern, VerifyResult result) {
+        return of(from, to, byPattern, Member.ONLY, result);
+    }
+
+    private static VerifyFacts of(String from, String to, boolean byPattern, Member member, VerifyResult result) {
         return new VerifyFacts(
                 1,
                 result.verdict().name(),
@@ -57,19 +65,25 @@ record VerifyFacts(
                 result.functions(),
                 result.doubts(),
                 result.elapsed().toMillis(),
-                byPattern && result.keys() + result.differing() + result.unsettled() == 0);
+                byPattern && result.keys() + result.differing() + result.unsettled() == 0,
+                member.isOnly() ? null : member.toString());
     }
 
     void print(Output output) {
         output.line(String.format(
                 Locale.ROOT,
-                "%s: %,d keys compared, %,d differ%s",
+                "%s%s: %,d keys compared, %,d differ%s",
                 verdict,
+                member == null ? "" : " in the share of member " + member,
                 keys,
                 differing,
                 unsettled == 0 ? "" : String.format(Locale.ROOT, ", %,d would not settle", unsettled)));
+        if (member != null) {
+            output.line("Only this share was compared. The two sides are equal if every member finds its share equal.");
+        }
         if (noKeyChosen) {
-            output.line("No key of either side matches these patterns. Are they right?");
+            output.line("No key of either side" + (member == null ? "" : " in this share")
+                    + " matches these patterns. Are they right?");
         }
         print(output, "differ", "WHAT DIFFERS", differences, differing);
         print(output, "would not settle", "WHAT IS KNOWN", unsettledKeys, unsettled);

@@ -112,6 +112,22 @@ class VerifyIT {
     }
 
     @Test
+    void aMemberSaysThatItHasComparedOnlyItsShare() {
+        target.primary().command("DEL", "a"); // its slot is in the upper half, those of b and c are not
+        Run lower = verify("--member", "0/2");
+        assertThat(lower.code()).as(lower.err()).isZero();
+        assertThat(lower.out())
+                .startsWith(
+                        "EQUAL in the share of member 0/2: 2 keys compared, 0 differ\nOnly this share was compared.");
+        Run upper = verify("--member", "1/2", "--json");
+        assertThat(upper.code()).isEqualTo(3);
+        assertThat(upper.out()).contains("\"keys\":1,", "\"member\":\"1/2\"");
+        Run none = verify("--member", "2/2");
+        assertThat(none.code()).isEqualTo(2);
+        assertThat(none.err()).contains("the last one is 1/2");
+    }
+
+    @Test
     void asJson() throws IOException {
         target.primary().command("DEL", "b");
         Run run = verify("--json", "--name", "1");
@@ -133,7 +149,8 @@ class VerifyIT {
                         "functions",
                         "doubts",
                         "elapsedMillis",
-                        "noKeyChosen");
+                        "noKeyChosen",
+                        "member");
         assertThat(facts.get("from").asString()).isEqualTo(source.maskedUri() + SLOW);
         assertThat(facts.get("differences").toString())
                 .isEqualTo("[{\"database\":0,\"key\":\"b\",\"findings\":"

@@ -23,10 +23,16 @@ final class Batches {
     private final Semaphore free;
     private final AtomicReference<Throwable> failure = new AtomicReference<>();
 
-    /** @param distance of the servers that the work reads */
-    Batches(ExecutorService threads, Distance distance) {
+    /**
+     * @param distance of the servers that the work reads
+     * @param shards how many of them share the work
+     */
+    Batches(ExecutorService threads, Distance distance, int shards) {
         this.threads = threads;
-        this.most = ReadAhead.batches(distance, Runtime.getRuntime().maxMemory());
+        this.most = ReadAhead.batches(
+                distance,
+                Math.min(shards, Runtime.getRuntime().availableProcessors()),
+                Runtime.getRuntime().maxMemory());
         this.free = new Semaphore(most);
     }
 

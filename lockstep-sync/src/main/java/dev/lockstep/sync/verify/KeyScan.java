@@ -1,7 +1,6 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.internal.key.KeyFilter;
-import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.server.RateLimiter;
 import dev.lockstep.topology.SlotRange;
@@ -16,7 +15,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.stream.Collectors;
 
-/** Passes all keys of one database of one side to several threads, batch by batch, while slots may move. */
+/** Passes the keys in some slots of one database of one side to several threads, batch by batch, while slots may move. */
 final class KeyScan {
     /* Each SCAN covers one server. Both miss a key that moves from a server not yet scanned that far to one already scanned. So the
      * slots that have moved since the beginning, or are moving, are scanned again until a pass sees no move. */
@@ -26,14 +25,23 @@ final class KeyScan {
     private final Side side;
     private final int database;
     private final KeyFilter filter;
+    private final BitSet wanted;
     private final Duration patience;
     private final RateLimiter rate;
     private final ExecutorService threads;
 
-    KeyScan(Side side, int database, KeyFilter filter, Duration patience, RateLimiter rate, ExecutorService threads) {
+    KeyScan(
+            Side side,
+            int database,
+            KeyFilter filter,
+            BitSet wanted,
+            Duration patience,
+            RateLimiter rate,
+            ExecutorService threads) {
         this.side = side;
         this.database = database;
         this.filter = filter;
+        this.wanted = wanted;
         this.patience = patience;
         this.rate = rate;
         this.threads = threads;
@@ -49,9 +57,10 @@ final class KeyScan {
             return new BitSet();
         }
         SideFacts facts = new SideFacts(side);
-        Batches batches = new Batches(threads, distance);
+        Batches batches = new Batches(threads, distance, side.shards().size());
         String[] owners = side.owners();
-        scan(SlotSets.all(), batches, work);
+        List<String> scanned = facts.shardsWith(wanted);
+        scan(scanned, wanted, batches, work);
         long since = side.clock().getAsLong();
         while (true) {
             String[] now = side.owners();
@@ -61,18 +70,26 @@ final class KeyScan {
                     moved.set(slot);
                 }
             }
+            moved.and(wanted);
+            if (moved.isEmpty()
+                    && wanted.cardinality() < KeySlot.COUNT
+                    && !scanned.containsAll(facts.shardsWith(wanted))) {
+                moved.or(wanted); // the topology does not show yet which of them have moved
+            }
             if (moved.isEmpty() || side.clock().getAsLong() - since > patience.toNanos()) {
                 return moved;
             }
             Thread.sleep(PAUSE_MILLIS);
             owners = side.owners();
-            scan(moved, batches, work);
+            scanned = side.shards();
+            scan(scanned, moved, batches, work);
         }
     }
 
-    private void scan(BitSet slots, Batches batches, Batches.Work work) throws InterruptedException {
+    private void scan(List<String> shards, BitSet slots, Batches batches, Batches.Work work)
+            throws InterruptedException {
         List<Future<?>> scans = new ArrayList<>();
-        for (String shard : side.shards()) {
+        for (String shard : shards) {
             scans.add(threads.submit(() -> {
                 scan(new ShardScan(side, shard, database, filter.match()), slots, batches, work);
                 return null;

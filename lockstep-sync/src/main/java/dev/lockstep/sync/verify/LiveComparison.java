@@ -68,6 +68,7 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
         this.targetChanges = new TargetChanges(
                 run.target(),
                 marks,
+                settings.slotsAtTarget(),
                 settings.filter().isAll()
                         && settings.databases().isEmpty()
                         && settings.map().isNone());

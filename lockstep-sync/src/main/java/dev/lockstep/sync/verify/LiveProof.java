@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
+import java.util.BitSet;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +26,11 @@ record LiveProof(VerifySettings settings, Consumer<VerifyResult> results) implem
         ProgressLines progress = new ProgressLines(steps, clock);
         progress.begin();
         return holds(settings.alsoTelling(progress));
+    }
+
+    @Override
+    public LiveProof inSlots(BitSet slots) {
+        return new LiveProof(settings.inSlots(slots), results);
     }
 
     @Override

@@ -27,9 +27,13 @@ final class ReadAhead {
         return Math.min(MOST_PAGES_PER_SCAN, pages(distance));
     }
 
-    /** How many batches of keys are read side by side, with a heap of so many bytes. */
-    static int batches(Distance distance, long heap) {
-        long most = Math.min(MOST_BATCHES, heap / HEAP_PER_BATCH);
-        return (int) Math.max(FEWEST_BATCHES, Math.min(most, FEWEST_BATCHES + distance.millis() / MILLIS_PER_BATCH));
+    /**
+     * How many batches of keys are read side by side, with a heap of so many bytes.
+     *
+     * @param busy how many shards this machine has the cores to keep busy
+     */
+    static int batches(Distance distance, int busy, long heap) {
+        long forDistance = Math.min(MOST_BATCHES, FEWEST_BATCHES + distance.millis() / MILLIS_PER_BATCH);
+        return (int) Math.max(FEWEST_BATCHES, Math.min(heap / HEAP_PER_BATCH, Math.max(busy, forDistance)));
     }
 }

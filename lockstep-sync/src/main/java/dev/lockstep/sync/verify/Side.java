@@ -196,7 +196,8 @@ final class Side implements AutoCloseable {
         return node(addressOf(shard), database);
     }
 
-    private NodeAddress addressOf(String name) {
+    /** @throws RedisException if the shard has no primary */
+    NodeAddress addressOf(String name) {
         if (watcher == null) {
             return deployment.seeds().get(0);
         }

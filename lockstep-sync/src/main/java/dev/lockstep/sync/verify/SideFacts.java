@@ -3,6 +3,7 @@ package dev.lockstep.sync.verify;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.server.CommandStats;
+import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.KeySlot;
 import dev.lockstep.topology.internal.Keyspace;
@@ -93,6 +94,17 @@ final class SideFacts {
             }
         }
         return moving;
+    }
+
+    /** The shards that own or import some of these slots by their own word, since the topology may lag. All of them for all slots. */
+    List<String> shardsWith(BitSet slots) throws InterruptedException {
+        if (!side.isCluster() || slots.cardinality() == KeySlot.COUNT) {
+            return side.shards();
+        }
+        return askAll(any -> true, Text::new, "CLUSTER", "NODES").entrySet().stream()
+                .filter(shard -> SlotView.parse(shard.getValue().text).taken().intersects(slots))
+                .map(Map.Entry::getKey)
+                .toList();
     }
 
     /** The libraries of functions of each shard, by name: engine and code. */

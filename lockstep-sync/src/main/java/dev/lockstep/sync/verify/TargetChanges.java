@@ -5,7 +5,13 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.KeySlot;
+import io.lettuce.core.RedisException;
 import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -22,12 +28,20 @@ final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
 
     private final Side target;
     private final MarkedKeys marks;
+    private final BitSet slots;
     private final List<ChangeFeed> feeds = new ArrayList<>();
     private Set<NodeAddress> primaries = Set.of();
+    /** The shards that it does not listen to, because they have only other slots. */
+    private final Set<String> unheard = new HashSet<>();
+
     private Map<String, Long> calls = Map.of();
 
-    /** @param allKeys false if other applications may use the target's other keys, and read their own streams */
-    TargetChanges(Side target, MarkedKeys marks, boolean allKeys) {
+    /**
+     * @param slots in which the target has the compared keys
+     * @param allKeys false if other applications may use the target's other keys, and read their own streams
+     */
+    TargetChanges(Side target, MarkedKeys marks, BitSet slots, boolean allKeys) {
+        this.slots = slots;
         this.unreported = allKeys ? Set.of("swapdb", "xreadgroup", "xautoclaim") : Set.of("swapdb");
         this.target = target;
         this.marks = marks;
@@ -36,10 +50,24 @@ final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
     /** @throws OperatorNeededException if a primary refuses client tracking */
     void listen(ServerAccess access) throws RetryLaterException, InterruptedException {
         primaries = target.primaries();
-        for (NodeAddress primary : primaries) {
+        for (NodeAddress primary : primariesWithSlots()) {
             feeds.add(ChangeFeed.tracking(access, primary, this));
         }
         calls = new SideFacts(target).calls(unreported);
+    }
+
+    private Collection<NodeAddress> primariesWithSlots() throws RetryLaterException, InterruptedException {
+        Set<NodeAddress> heard = new HashSet<>(primaries);
+        if (slots.cardinality() < KeySlot.COUNT) {
+            unheard.addAll(target.shards());
+            new SideFacts(target).shardsWith(slots).forEach(unheard::remove);
+        }
+        try {
+            unheard.forEach(shard -> heard.remove(target.addressOf(shard)));
+            return heard;
+        } catch (RedisException e) {
+            throw new RetryLaterException(String.valueOf(e.getMessage()));
+        }
     }
 
     /** A server closes a connection that rests for longer than its {@code timeout}. */
@@ -60,6 +88,9 @@ final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
             fences.get(target.patience().toNanos(), TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException e) {
             marks.loseTrack("a primary of the target did not answer");
+        }
+        if (!unheard.isEmpty() && !Collections.disjoint(unheard, new SideFacts(target).shardsWith(slots))) {
+            marks.loseTrack("slots of the target have moved");
         }
         if (!target.primaries().equals(primaries)) {
             marks.loseTrack("the target has other primaries now");

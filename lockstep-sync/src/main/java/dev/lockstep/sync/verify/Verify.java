@@ -1,5 +1,6 @@
 package dev.lockstep.sync.verify;
 
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.KeyFilter;
@@ -7,8 +8,11 @@ import dev.lockstep.sync.internal.key.KeyMap;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.TopologyException;
+import dev.lockstep.topology.internal.KeySlot;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.BitSet;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
 
@@ -38,6 +42,7 @@ public final class Verify {
     private KeyMap map = KeyMap.NONE;
     private boolean fieldExpiry = true;
     private boolean shared;
+    private Member member = Member.ONLY;
     private VerifyListener listener = now -> {};
 
     private Verify(Deployment source, Deployment target) {
@@ -104,6 +109,17 @@ public final class Verify {
      */
     public Verify sharedTarget() {
         shared = true;
+        return this;
+    }
+
+    /**
+     * Compares only one share of the keys, so that several processes can split the work. The result says nothing of the other shares.
+     *
+     * <p>A share is a fixed range of slots, of the keys' names at the source. So all members together compare each key once, whenever
+     * each of them runs and whatever kind the deployments are. Member 0 also compares the function libraries.
+     */
+    public Verify member(Member member) {
+        this.member = Objects.requireNonNull(member);
         return this;
     }
 
@@ -192,9 +208,13 @@ public final class Verify {
      * <p>It must select the same keys as the copy. If the target refuses {@code CLIENT TRACKING}, it compares everything in the pause.
      *
      * @param results receives what the comparison found, before the cut-over returns
-     * @throws IllegalArgumentException if a URI names a database
+     * @throws IllegalArgumentException if a URI names a database, or this compares only the share of a {@link #member}
      */
     public Proof liveProof(Consumer<VerifyResult> results) {
+        if (!member.isOnly()) {
+            throw new IllegalArgumentException(
+                    "The share of member " + member + " is no proof for a cut-over; leave the member out");
+        }
         if (!settings().databasesOfUris().isEmpty()) {
             throw new IllegalArgumentException("A URI names a database (" + source.database() + " and "
                     + target.database() + "), which a copy does not allow; leave it out");
@@ -204,7 +224,10 @@ public final class Verify {
 
     /** The present settings, which later calls do not change. */
     private VerifySettings settings() {
+        BitSet slots = new BitSet(KeySlot.COUNT);
+        slots.set(
+                KeySlot.COUNT * member.index() / member.count(), KeySlot.COUNT * (member.index() + 1) / member.count());
         return new VerifySettings(
-                source, target, filter, databases, rate, named, patience, map, fieldExpiry, shared, listener);
+                source, target, filter, databases, rate, named, patience, map, fieldExpiry, shared, slots, listener);
     }
 }

@@ -41,7 +41,8 @@ final class VerifyRun implements AutoCloseable {
     /* Per database: every key of the source is read on both sides and compared by digests. Then the target is searched for keys
      * that the source does not have. Each key that seems to differ goes to the SuspectJudge, which alone gives verdicts. */
 
-    private static final int IO_THREADS = 2;
+    /** These decode and hash every value. Each serves some connections, and starts with its first. */
+    private static final int IO_THREADS = Math.max(2, Runtime.getRuntime().availableProcessors());
 
     private final NetworkThreads network;
     private final Side source;
@@ -138,8 +139,9 @@ final class VerifyRun implements AutoCloseable {
         Map<Integer, Long> sourceKeys = atSource.keysByDatabase();
         Map<Integer, Long> targetKeys = atTarget.keysByDatabase();
         for (DatabasePair pair : pairs(named, sourceKeys, targetKeys)) {
-            Both<Long> totals =
-                    new Both<>(sourceKeys.getOrDefault(pair.source(), 0L), targetKeys.getOrDefault(pair.target(), 0L));
+            Both<Long> totals = new Both<>(
+                    settings.shareOf(sourceKeys.getOrDefault(pair.source(), 0L)),
+                    settings.shareOf(targetKeys.getOrDefault(pair.target(), 0L)));
             compareDatabase(pair, totals, postponed);
             if (postponed == null) {
                 source.disconnect(pair.source());
@@ -155,7 +157,7 @@ final class VerifyRun implements AutoCloseable {
      * @param round receives their states
      */
     void read(Map<Integer, List<byte[]>> names, Round round) throws InterruptedException {
-        Batches batches = new Batches(threads, distance());
+        Batches batches = new Batches(threads, distance(), source.shards().size());
         for (Map.Entry<Integer, List<byte[]>> database : names.entrySet()) {
             BothSides sides = sides(pair(database.getKey()));
             for (List<byte[]> cut : Batches.cut(database.getValue())) {
@@ -203,8 +205,11 @@ final class VerifyRun implements AutoCloseable {
         await(settling, settling, progress(Phase.SETTLE, pair, 0, judge));
     }
 
-    /** What differs between the functions of both sides. Any thread may call it. */
+    /** What differs between the functions of both sides, which count as part of slot 0. Any thread may call it. */
     List<String> functions() throws InterruptedException {
+        if (!settings.slots().get(0)) {
+            return List.of();
+        }
         Map<String, Map<String, String>> atSource = new SideFacts(source).functions();
         Map<String, Map<String, String>> atTarget = new SideFacts(target).functions();
         if (settings.shared()) {
@@ -315,7 +320,8 @@ final class VerifyRun implements AutoCloseable {
         BothSides sides = sides(pair);
         SuspectJudge judge = newJudge(pair, sides, settings.patience());
         Future<?> settling = inBackground(judge);
-        KeyScan ofSource = new KeyScan(source, pair.source(), settings.filter(), settings.patience(), rate, threads);
+        KeyScan ofSource = new KeyScan(
+                source, pair.source(), settings.filter(), settings.slots(), settings.patience(), rate, threads);
         Future<BitSet> comparing = inBackground(() -> ofSource.run(distance(), page -> {
             suspect(pair, unequal(sides, page), judge, postponed);
             keys.addAndGet(page.size());
@@ -325,13 +331,14 @@ final class VerifyRun implements AutoCloseable {
         if (searched.add(pair.target())) {
             // The patterns are for the source's names.
             KeyFilter filter = settings.map().renames() ? KeyFilter.ALL : settings.filter();
-            KeyScan ofTarget = new KeyScan(target, pair.target(), filter, settings.patience(), rate, threads);
+            KeyScan ofTarget = new KeyScan(
+                    target, pair.target(), filter, settings.slotsAtTarget(), settings.patience(), rate, threads);
             Future<BitSet> searching = inBackground(() -> ofTarget.run(distance(), page -> {
                 List<byte[]> names = page.stream()
                         .flatMap(key -> Stream.ofNullable(settings.sourceName(key)))
                         .toList();
                 suspect(pair, sides.missingAtSource(names), judge, postponed);
-                keys.addAndGet(page.size());
+                keys.addAndGet(names.size());
             }));
             noteOverlooked(target, await(settling, searching, progress(Phase.EXTRA, pair, totals.target(), judge)));
         }

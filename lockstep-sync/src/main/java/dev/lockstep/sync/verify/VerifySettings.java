@@ -2,9 +2,12 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyMap;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.verify.VerifyRun.DatabasePair;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.internal.KeySlot;
 import java.time.Duration;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param patience how long a key may take to settle
  * @param fieldExpiry whether the expiry times of hash fields count
  * @param shared whether the target may have function libraries of other sources
+ * @param slots only keys whose names at the source have these slots are compared; must not be changed
  */
 record VerifySettings(
         Deployment source,
@@ -30,7 +34,26 @@ record VerifySettings(
         KeyMap map,
         boolean fieldExpiry,
         boolean shared,
+        BitSet slots,
         VerifyListener listener) {
+
+    /** The same settings, in those of their slots that are among these. */
+    VerifySettings inSlots(BitSet others) {
+        BitSet both = (BitSet) slots.clone();
+        both.and(others);
+        return new VerifySettings(
+                source, target, filter, databases, rate, named, patience, map, fieldExpiry, shared, both, listener);
+    }
+
+    /** The slots in which the target may have the compared keys. */
+    BitSet slotsAtTarget() {
+        return map.renames() ? SlotSets.all() : slots;
+    }
+
+    /** About how many of so many keys are in its slots. */
+    long shareOf(long keys) {
+        return (long) ((double) keys * slots.cardinality() / KeySlot.COUNT);
+    }
 
     VerifySettings alsoTelling(VerifyListener other) {
         VerifyListener both = progress -> {
@@ -38,7 +61,7 @@ record VerifySettings(
             other.onProgress(progress);
         };
         return new VerifySettings(
-                source, target, filter, databases, rate, named, patience, map, fieldExpiry, shared, both);
+                source, target, filter, databases, rate, named, patience, map, fieldExpiry, shared, slots, both);
     }
 
     /** The databases that the URIs name; empty if both name 0. */
@@ -58,6 +81,8 @@ record VerifySettings(
     /** The source's name for a key of the target; null if that is not selected. */
     byte @Nullable [] sourceName(byte[] atTarget) {
         byte[] name = map.sourceName(atTarget);
-        return name != null && filter.takes(name) && KeyFilter.ALL.takes(atTarget) ? name : null;
+        return name != null && filter.takes(name) && KeyFilter.ALL.takes(atTarget) && slots.get(KeySlot.of(name))
+                ? name
+                : null;
     }
 }

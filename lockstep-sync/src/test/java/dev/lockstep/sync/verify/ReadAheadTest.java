@@ -20,6 +20,12 @@ class ReadAheadTest {
         Distance distance = new Distance(millis);
         assertThat(ReadAhead.pages(distance)).isEqualTo(pages);
         assertThat(ReadAhead.pagesPerScan(distance)).isEqualTo(perScan);
-        assertThat(ReadAhead.batches(distance, heap << 20)).isEqualTo(batches);
+        assertThat(ReadAhead.batches(distance, 1, heap << 20)).isEqualTo(batches);
+    }
+
+    @ParameterizedTest(name = "{0} shards and cores, a heap of {1} MB")
+    @CsvSource({"2, 256, 6", "16, 256, 16", "64, 256, 32", "64, 40, 6"})
+    void moreShardsAndCoresGetMoreBatchesAsFarAsTheHeapGoes(int busy, long heap, int batches) {
+        assertThat(ReadAhead.batches(Distance.NONE, busy, heap << 20)).isEqualTo(batches);
     }
 }

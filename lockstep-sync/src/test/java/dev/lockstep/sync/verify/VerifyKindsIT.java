@@ -11,6 +11,7 @@ import dev.lockstep.sync.Releases;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyText;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.server.RateLimiter;
 import dev.lockstep.sync.verify.VerifyResult.Verdict;
@@ -247,6 +248,7 @@ class VerifyKindsIT {
                                 side,
                                 0,
                                 KeyFilter.ALL,
+                                SlotSets.all(),
                                 Duration.ofSeconds(60),
                                 new RateLimiter(800, System::nanoTime),
                                 threads)

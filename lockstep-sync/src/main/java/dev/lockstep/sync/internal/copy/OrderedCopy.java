@@ -24,7 +24,8 @@ record OrderedCopy(RunningCopy copy, Function<Consumer<VerifyResult>, Proof> pro
     @Override
     public OrderedCutOver cutOver(Order.Terms terms, CutOverListener listener) throws InterruptedException {
         AtomicReference<@Nullable VerifyResult> found = new AtomicReference<>();
-        Proof live = proofs.apply(found::set);
+        Proof live = (Proof) ((EarlyProof) proofs.apply(found::set))
+                .inSlots(copy.context().selection().slots());
         Proof late = () -> ((EarlyProof) live).holds(listener::step, copy.context()::now);
         try {
             CutOver end = copy.cutOverByOrder(terms, (EarlyProof) live, terms.comparesPaused() ? late : live, listener);

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.topology.Deployment;
+import java.util.BitSet;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +26,9 @@ public interface EarlyProof {
      * @param clock monotonic nanoseconds
      */
     boolean holds(Consumer<String> steps, LongSupplier clock) throws InterruptedException;
+
+    /** The same proof for the keys whose names at the source have these slots. It includes the function libraries if slot 0 is among them. */
+    EarlyProof inSlots(BitSet slots);
 
     /** How the comparison logs in at the source, which may differ from how the copy does. */
     Deployment sourceLogin();
