@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  * @param keys how many the source holds before the copy begins, 1,000 to 10,000,000
  * @param serverBin the redis-server or valkey-server to run; null for the bundled one
  * @param changes how a source that refuses PSYNC tells which keys change; null for a source that allows PSYNC
+ * @param members how many processes share the copy, 1 to 8
  */
 public record CopyDrillSettings(
         @Nullable Kind source,
@@ -33,7 +34,8 @@ public record CopyDrillSettings(
         int rate,
         int keys,
         @Nullable Path serverBin,
-        @Nullable Changes changes) {
+        @Nullable Changes changes,
+        int members) {
 
     private static final Duration USUAL_DURATION = Duration.ofSeconds(40);
     private static final int USUAL_RATE = 500;
@@ -113,7 +115,26 @@ public record CopyDrillSettings(
         this(source, target, seed, duration, faults, rate, keys, serverBin, null);
     }
 
+    /** The settings for a copy of one process. */
+    public CopyDrillSettings(
+            @Nullable Kind source,
+            @Nullable Kind target,
+            long seed,
+            Duration duration,
+            Set<CopyFault> faults,
+            int rate,
+            int keys,
+            @Nullable Path serverBin,
+            @Nullable Changes changes) {
+        this(source, target, seed, duration, faults, rate, keys, serverBin, changes, 1);
+    }
+
     public CopyDrillSettings {
+        DrillSettings.require(members >= 1 && members <= 8, "members must be 1 to 8; got " + members);
+        DrillSettings.require(
+                members == 1
+                        || (changes == null && source == null && target == null && faults.equals(CopyFault.usual())),
+                "members copy a cluster by PSYNC, and the seed decides the target and the faults; leave them out");
         DrillSettings.require(
                 changes == null || (source == null && target == null && faults.equals(CopyFault.usual())),
                 "without PSYNC the seed decides the source, the target and the faults; leave them out");
@@ -153,7 +174,7 @@ public record CopyDrillSettings(
 
     /** The same with another seed. */
     public CopyDrillSettings withSeed(long other) {
-        return new CopyDrillSettings(source, target, other, duration, faults, rate, keys, serverBin, changes);
+        return new CopyDrillSettings(source, target, other, duration, faults, rate, keys, serverBin, changes, members);
     }
 
     /**
@@ -165,32 +186,32 @@ public record CopyDrillSettings(
         if (faults.containsAll(CopyFault.usual())) {
             possible.removeIf(fault -> !fits(fault, from, to));
         }
-        return new CopyDrillSettings(from, to, seed, duration, possible, rate, keys, serverBin, changes);
+        return new CopyDrillSettings(from, to, seed, duration, possible, rate, keys, serverBin, changes, members);
     }
 
     /** The same for a longer or shorter time. */
     public CopyDrillSettings withDuration(Duration other) {
-        return new CopyDrillSettings(source, target, seed, other, faults, rate, keys, serverBin, changes);
+        return new CopyDrillSettings(source, target, seed, other, faults, rate, keys, serverBin, changes, members);
     }
 
     /** The same with other faults to draw from. */
     public CopyDrillSettings withFaults(Set<CopyFault> others) {
-        return new CopyDrillSettings(source, target, seed, duration, others, rate, keys, serverBin, changes);
+        return new CopyDrillSettings(source, target, seed, duration, others, rate, keys, serverBin, changes, members);
     }
 
     /** The same with more or less to write per second. */
     public CopyDrillSettings withRate(int other) {
-        return new CopyDrillSettings(source, target, seed, duration, faults, other, keys, serverBin, changes);
+        return new CopyDrillSettings(source, target, seed, duration, faults, other, keys, serverBin, changes, members);
     }
 
     /** The same with more or fewer keys at the beginning. */
     public CopyDrillSettings withKeys(int other) {
-        return new CopyDrillSettings(source, target, seed, duration, faults, rate, other, serverBin, changes);
+        return new CopyDrillSettings(source, target, seed, duration, faults, rate, other, serverBin, changes, members);
     }
 
     /** The same on other servers; null for the bundled ones. */
     public CopyDrillSettings withServerBin(@Nullable Path other) {
-        return new CopyDrillSettings(source, target, seed, duration, faults, rate, keys, other, changes);
+        return new CopyDrillSettings(source, target, seed, duration, faults, rate, keys, other, changes, members);
     }
 
     /**
@@ -200,7 +221,18 @@ public record CopyDrillSettings(
      * @throws IllegalArgumentException if faults or kinds of deployments were chosen
      */
     public CopyDrillSettings withoutPsync(Changes how) {
-        return new CopyDrillSettings(source, target, seed, duration, faults, KEYWISE_RATE, keys, serverBin, how);
+        return new CopyDrillSettings(
+                source, target, seed, duration, faults, KEYWISE_RATE, keys, serverBin, how, members);
+    }
+
+    /**
+     * The same with several members, and a source cluster of two shards for each. Such a drill has a fixed set of faults for every 20 s.
+     * They overlap, and the seed decides their order and the kind of the target.
+     *
+     * @throws IllegalArgumentException if faults or kinds of deployments were chosen, or the source refuses PSYNC
+     */
+    public CopyDrillSettings withMembers(int count) {
+        return new CopyDrillSettings(source, target, seed, duration, faults, rate, keys, serverBin, changes, count);
     }
 
     private Set<CopyFault> usualFaults() {
@@ -214,6 +246,7 @@ public record CopyDrillSettings(
         return new RepeatCommand()
                 .option("--workload", "sync")
                 .option("--without-psync", changes)
+                .option("--members", members, 1)
                 .option("--source", source)
                 .option("--target", target)
                 .option("--seed", seed)

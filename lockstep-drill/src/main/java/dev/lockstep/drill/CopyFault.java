@@ -27,7 +27,12 @@ public enum CopyFault {
     /** Only in a drill without PSYNC, as are the next two. */
     BREAK_FEED("a connection cut by which the copier learns of changes"),
     FLUSH_SOURCE("a database of the source flushed"),
-    SWAP_SOURCE("two databases of the source swapped");
+    SWAP_SOURCE("two databases of the source swapped"),
+    /** Only in a drill of members, as are the next three. */
+    KILL_MEMBER("a member killed with SIGKILL, and started again with its spool"),
+    REPLACE_MEMBER("a member killed with SIGKILL, and started again with an empty spool"),
+    FREEZE_MEMBER("a member frozen, then thawed"),
+    SUPERSEDE_MEMBER("a member frozen beyond its lease, and thawed after its successor has begun");
 
     private static final String ALL = "all";
     private static final String USUAL = "usual";
@@ -48,9 +53,9 @@ public enum CopyFault {
         return what;
     }
 
-    /** The faults that a drill can draw from. A drill without PSYNC has a fixed set instead. */
+    /** The faults that a drill can draw from. A drill without PSYNC, or of members, has a fixed set instead. */
     static Set<CopyFault> all() {
-        return EnumSet.complementOf(EnumSet.of(BREAK_FEED, FLUSH_SOURCE, SWAP_SOURCE));
+        return EnumSet.complementOf(EnumSet.range(BREAK_FEED, SUPERSEDE_MEMBER));
     }
 
     /** The default faults. Never add to them: that would change the schedule of every seed. */

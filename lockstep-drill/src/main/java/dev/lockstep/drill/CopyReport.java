@@ -56,7 +56,9 @@ public final class CopyReport {
                 + result.settings().seed() + " · " + Words.seconds(result.lengthNanos()) + " of writes, up to "
                 + Words.number(result.settings().rate()) + " per second · "
                 + Words.number(result.settings().keys())
-                + " keys at the beginning · the copier is a process of its own, "
+                + " keys at the beginning · "
+                + (result.settings().members() > 1 ? result.faultCounts() + " · each member" : "the copier")
+                + " is a process of its own, "
                 + CopyResult.inWords(result.distances());
     }
 

@@ -6,8 +6,12 @@ import dev.lockstep.drill.internal.report.Words;
 import dev.lockstep.sync.SyncProgress;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,6 +43,9 @@ public record CopyResult(
         Verdict verdict,
         Distances distances,
         @Nullable CutOver cutOver) {
+
+    private static final Set<CopyFault> KILLS =
+            Set.of(CopyFault.KILL_COPIER, CopyFault.KILL_MEMBER, CopyFault.REPLACE_MEMBER);
 
     /** The round trips between the copier and the servers of each side. */
     public record Distances(Duration source, Duration target) {}
@@ -169,6 +176,9 @@ public record CopyResult(
             route += " without PSYNC (" + settings.changes().id() + ")";
             rate = " (" + Words.number(WriteRate.perSecond(samples, lengthNanos)) + " per second)";
         }
+        if (settings.members() > 1) {
+            route += " by " + settings.members() + " members";
+        }
         String faults = Words.number(figures.writes()) + " writes" + rate + ", " + struck.size() + " faults, "
                 + kills.size() + " copiers killed, " + killsInFullCopy() + " of them in the full copy";
         return switch (verdict.kind()) {
@@ -188,13 +198,20 @@ public record CopyResult(
         List<String> all = new ArrayList<>();
         struck.forEach(one -> all.add(one.fault().id() + "@" + Ids.of(one.phase())));
         long beside = kills.size()
-                - struck.stream()
-                        .filter(one -> one.fault() == CopyFault.KILL_COPIER)
-                        .count();
+                - struck.stream().filter(one -> KILLS.contains(one.fault())).count();
         if (beside > 0) {
             all.add(beside + "*kill-copier@meanwhile");
         }
         return String.join(",", all);
+    }
+
+    /** How often each kind of fault happened, such as {@code 2 kill-source, 1 kill-target}. */
+    String faultCounts() {
+        Map<CopyFault, Integer> counts = new EnumMap<>(CopyFault.class);
+        struck.forEach(one -> counts.merge(one.fault(), 1, Integer::sum));
+        return counts.entrySet().stream()
+                .map(count -> count.getValue() + " " + count.getKey().id())
+                .collect(Collectors.joining(", "));
     }
 
     /** The result as text, with one line for each fault and finding. */
@@ -211,6 +228,13 @@ public record CopyResult(
                 one.fault().id(),
                 one.victim(),
                 Ids.of(one.phase()))));
+        if (settings.members() > 1) {
+            text.append("  in all: ")
+                    .append(faultCounts())
+                    .append("; ")
+                    .append(figures.fullCopies())
+                    .append(" full copies of a member\n");
+        }
         findings.forEach(one -> {
             text.append("  ").append(one.judge()).append(": ");
             text.append(Words.number(one.found())).append(" of ").append(Words.number(one.judged()));

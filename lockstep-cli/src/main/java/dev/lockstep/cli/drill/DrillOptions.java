@@ -95,6 +95,15 @@ final class DrillOptions {
     private @Nullable String withoutPsync;
 
     @Option(
+            names = "--members",
+            paramLabel = "N",
+            description =
+                    "With --workload sync, how many processes share the copy of a cluster with two shards for each."
+                            + " The faults are then a fixed set for every 20s, and overlap.",
+            order = 11)
+    private @Nullable Integer members;
+
+    @Option(
             names = "--duration",
             paramLabel = "TIME",
             description =
@@ -256,6 +265,7 @@ final class DrillOptions {
         String advice = workload() == Workload.CLIENT ? "add --workload " + Workload.SYNC.id() : "leave it out";
         refuse("--source", source, advice);
         refuse("--target", target, advice);
+        refuse("--members", members, advice);
         refuse("--keys", keys, advice);
         refuse("--without-psync", withoutPsync, advice);
     }
@@ -275,6 +285,7 @@ final class DrillOptions {
         if (withoutPsync != null) {
             settings = settings.withoutPsync(CopyDrillSettings.Changes.parse(withoutPsync));
         }
+        settings = members == null ? settings : settings.withMembers(members);
         settings = duration == null ? settings : settings.withDuration(duration);
         settings = rate == null ? settings : settings.withRate(rate);
         return keys == null ? settings : settings.withKeys(keys);

@@ -1,6 +1,7 @@
 package dev.lockstep.drill.internal.copy;
 
 import dev.lockstep.drill.internal.faults.Daemons;
+import dev.lockstep.sync.SyncProgress;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -10,7 +11,10 @@ import java.io.Writer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -24,6 +28,10 @@ final class Copier implements AutoCloseable {
 
     private static final long PAUSE_MILLIS = 300;
     private static final int MOST_ENDINGS = 200;
+
+    /** Its input also ends if the drill is killed. The copier then wakes, and finds that its own input has ended. */
+    private static final String FREEZE =
+            "trap '' INT TERM HUP PIPE; kill -s STOP $1 || exit; echo; read -r line; kill -s CONT $1";
 
     /**
      * A copier that ended without being killed.
@@ -51,10 +59,13 @@ final class Copier implements AutoCloseable {
 
     private final List<String> program;
     private final Supplier<List<String>> input;
-    private final Consumer<CopierState> states;
+    private final Runnable reported;
     private final Consumer<Ending> endings;
     private final List<String> keyByKeyReports = new CopyOnWriteArrayList<>();
+    private final Map<Process, CompletableFuture<Ending>> superseded = new ConcurrentHashMap<>();
     private @Nullable Process process;
+    private @Nullable Process frozen;
+    private long fullCopies;
     private @Nullable CompletableFuture<Ending> lastEnding;
     private boolean wanted;
     private int ended;
@@ -65,10 +76,10 @@ final class Copier implements AutoCloseable {
     /**
      * @param main the program, which gets a heap of 256 MB
      * @param input the lines that the next process reads
-     * @param states receives every state, on the thread that reads the copier's output
+     * @param reported runs for every new state, on the thread that reads the copier's output
      * @param endings receives every copier that ends by itself, except at an expected loss
      */
-    Copier(Class<?> main, Supplier<List<String>> input, Consumer<CopierState> states, Consumer<Ending> endings) {
+    Copier(Class<?> main, Supplier<List<String>> input, Runnable reported, Consumer<Ending> endings) {
         this.program = List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-Xmx256m",
@@ -78,7 +89,7 @@ final class Copier implements AutoCloseable {
                 System.getProperty("java.class.path"),
                 main.getName());
         this.input = input;
-        this.states = states;
+        this.reported = reported;
         this.endings = endings;
     }
 
@@ -132,9 +143,8 @@ final class Copier implements AutoCloseable {
                     keyByKeyReports.add(line.substring(CopierMain.KEY_BY_KEY.length()));
                 } else if (now == null) {
                     last = line;
-                } else if (isPresent(one)) {
-                    state = now;
-                    states.accept(now);
+                } else if (take(one, now)) {
+                    reported.run();
                 }
             }
         } catch (IOException e) {
@@ -143,18 +153,36 @@ final class Copier implements AutoCloseable {
         hasEnded(one, last);
     }
 
-    private synchronized boolean isPresent(Process one) {
-        return process == one;
+    /** Returns false if the state is that of a former process, or was printed before a freeze. */
+    private synchronized boolean take(Process one, CopierState now) {
+        if (process != one || frozen == one) {
+            return false;
+        }
+        if (now.phase() == SyncProgress.Phase.FULL_COPY && state.phase() != SyncProgress.Phase.FULL_COPY) {
+            fullCopies++;
+        }
+        state = now;
+        return true;
+    }
+
+    /** How many full copies were begun or resumed. */
+    synchronized long fullCopies() {
+        return fullCopies;
     }
 
     private synchronized void hasEnded(Process one, String last) {
-        if (process != one) {
+        CompletableFuture<Ending> ofFormer = superseded.remove(one);
+        if (process != one && ofFormer == null) {
             return; // killed
+        }
+        int code = one.onExit().join().exitValue();
+        Ending ending = new Ending(code, last + " (exit code " + code + ")");
+        if (ofFormer != null) {
+            ofFormer.complete(ending);
+            return;
         }
         process = null;
         state = CopierState.NONE;
-        int code = one.onExit().join().exitValue();
-        Ending ending = new Ending(code, last + " (exit code " + code + ")");
         if (lastEnding != null) {
             lastEnding.complete(ending);
         } else if (loss != Loss.UNEXPECTED && code == CopierMain.REFUSES_LOSS) {
@@ -197,6 +225,52 @@ final class Copier implements AutoCloseable {
         return before;
     }
 
+    /**
+     * Stops the copier with SIGSTOP, and returns what lets it go on.
+     *
+     * @throws IllegalStateException if none is running
+     */
+    Runnable freeze() {
+        Process struck;
+        synchronized (this) {
+            struck = process;
+            frozen = struck;
+            state = CopierState.NONE;
+        }
+        try {
+            Process shell = struck == null
+                    ? null
+                    : new ProcessBuilder("sh", "-c", FREEZE, "drill-freeze", "" + struck.pid()).start();
+            if (shell == null || shell.getInputStream().read() < 0) {
+                throw new IllegalStateException("the copier had ended before it could be frozen");
+            }
+            return () -> thaw(shell);
+        } catch (IOException e) {
+            throw new UncheckedIOException("The copier cannot be frozen", e);
+        }
+    }
+
+    private void thaw(Process shell) {
+        try {
+            shell.getOutputStream().close();
+        } catch (IOException e) {
+            throw new UncheckedIOException("The copier cannot be thawed", e);
+        }
+        shell.onExit().join();
+        synchronized (this) {
+            frozen = null;
+        }
+    }
+
+    /** Starts another copier beside the present one. Only the result learns how the present one ends. */
+    synchronized CompletableFuture<Ending> supersede() {
+        CompletableFuture<Ending> ending = new CompletableFuture<>();
+        superseded.put(Objects.requireNonNull(process), ending);
+        process = null;
+        start();
+        return ending;
+    }
+
     /** The last state that the copier reported. */
     CopierState state() {
         return state;
@@ -205,5 +279,6 @@ final class Copier implements AutoCloseable {
     @Override
     public void close() {
         kill();
+        superseded.keySet().forEach(former -> former.destroyForcibly().onExit().join());
     }
 }

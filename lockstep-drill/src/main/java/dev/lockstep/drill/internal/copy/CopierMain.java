@@ -2,6 +2,7 @@ package dev.lockstep.drill.internal.copy;
 
 import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.sync.CutOverListener;
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncListener;
@@ -20,7 +21,7 @@ import java.util.function.UnaryOperator;
 
 /**
  * A program that copies until it is killed, or until an order cuts over. Its input has a line each for the source, the target, the
- * spool's folder, and whether it accepts a loss. It prints its progress, and ends when its input does.
+ * spool's folder, which member it is, and whether it accepts a loss. It prints its progress, and ends when its input does.
  */
 final class CopierMain {
 
@@ -47,6 +48,7 @@ final class CopierMain {
         Deployment source = Deployment.parse(Objects.requireNonNull(input.readLine()));
         Deployment target = Deployment.parse(Objects.requireNonNull(input.readLine()));
         Path spool = Path.of(Objects.requireNonNull(input.readLine()));
+        Member member = Member.parse(Objects.requireNonNull(input.readLine()));
         boolean acceptsLoss = Boolean.parseBoolean(input.readLine());
         Daemons.start("drill-parent", () -> endWith(input));
         SyncListener listener = new SyncListener() {
@@ -60,6 +62,7 @@ final class CopierMain {
                 .apply(Sync.from(source)
                         .to(target)
                         .spool(spool)
+                        .member(member)
                         .acceptLoss(acceptsLoss)
                         .listener(listener))
                 .start()) {
@@ -67,7 +70,8 @@ final class CopierMain {
             sync.acceptOrders(Verify.between(source, target), CutOverListener.NONE);
             do {
                 System.out.println(CopierState.of(sync.progress()).line());
-            } while (sync.awaitOrderedCutOver(REPORTS_EVERY).isEmpty());
+            } while (sync.awaitOrderedCutOver(REPORTS_EVERY.multipliedBy(member.count()))
+                    .isEmpty());
         } catch (TopologyException | SyncException e) {
             System.out.println(String.valueOf(e.getMessage()).replaceAll("\\s+", " "));
             System.out.flush();

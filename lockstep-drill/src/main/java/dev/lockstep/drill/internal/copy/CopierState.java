@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param lagBytes how much of the source's stream the target does not hold
  * @param lagMillis how long the oldest of those bytes has waited
  * @param inStep whether the target follows, and nothing waits
+ * @param shards how many shards it follows
  * @param trouble what blocks the copy; empty if nothing does
  */
 record CopierState(
@@ -24,12 +25,13 @@ record CopierState(
         long lagBytes,
         long lagMillis,
         boolean inStep,
+        int shards,
         String trouble) {
 
     private static final String MARK = "copy\t";
-    private static final int WORDS = 8;
+    private static final int WORDS = 9;
 
-    static final CopierState NONE = new CopierState(SyncProgress.Phase.CONNECTING, -1, 0, 0, 0, false, "");
+    static final CopierState NONE = new CopierState(SyncProgress.Phase.CONNECTING, -1, 0, 0, 0, false, 0, "");
 
     static CopierState of(SyncProgress now) {
         List<SyncProgress.Lane> lanes = now.lanes();
@@ -51,6 +53,7 @@ record CopierState(
                 lanes.stream().mapToLong(SyncProgress.Lane::lagBytes).sum(),
                 lanes.stream().mapToLong(SyncProgress.Lane::lagMillis).max().orElse(0),
                 now.isInStep(),
+                lanes.size(),
                 lanes.stream()
                         .map(SyncProgress.Lane::trouble)
                         .filter(trouble -> !trouble.isEmpty())
@@ -58,10 +61,27 @@ record CopierState(
                         .collect(Collectors.joining("; ")));
     }
 
+    /** The state of this member and another one together. */
+    CopierState and(CopierState other) {
+        return new CopierState(
+                phase.compareTo(other.phase) < 0 ? phase : other.phase,
+                Math.min(part, other.part),
+                keys + other.keys,
+                lagBytes + other.lagBytes,
+                Math.max(lagMillis, other.lagMillis),
+                inStep && other.inStep,
+                shards + other.shards,
+                trouble.isEmpty() ? other.trouble : trouble);
+    }
+
+    boolean isLive() {
+        return phase == SyncProgress.Phase.LIVE;
+    }
+
     /** The line that a copier prints to report this state. */
     String line() {
         return MARK + phase + "\t" + part + "\t" + keys + "\t" + lagBytes + "\t" + lagMillis + "\t" + inStep + "\t"
-                + trouble.replaceAll("\\s+", " ");
+                + shards + "\t" + trouble.replaceAll("\\s+", " ");
     }
 
     /** Reads a {@link #line}; null if it is something else. */
@@ -77,6 +97,7 @@ record CopierState(
                 Long.parseLong(words[4]),
                 Long.parseLong(words[5]),
                 Boolean.parseBoolean(words[6]),
-                words[7]);
+                Integer.parseInt(words[7]),
+                words[8]);
     }
 }

@@ -13,7 +13,6 @@ import dev.lockstep.topology.Deployment;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
@@ -36,18 +35,18 @@ final class CopyCutOver {
 
     private final CopySource source;
     private final CopySide target;
-    private final Copier copier;
+    private final Copiers copiers;
     private final Waiter waiter;
     private final CopyJudgement judgement;
     private final List<String> steps = new CopyOnWriteArrayList<>();
     private final List<String> wrong = new ArrayList<>();
     private final CompletableFuture<Long> toldToStopAt = new CompletableFuture<>();
-    private @Nullable CompletableFuture<Copier.Ending> restarted;
+    private List<CompletableFuture<Copier.Ending>> restarted = List.of();
 
-    CopyCutOver(CopySource source, CopySide target, Copier copier, Waiter waiter, CopyJudgement judgement) {
+    CopyCutOver(CopySource source, CopySide target, Copiers copiers, Waiter waiter, CopyJudgement judgement) {
         this.source = source;
         this.target = target;
-        this.copier = copier;
+        this.copiers = copiers;
         this.waiter = waiter;
         this.judgement = judgement;
     }
@@ -63,7 +62,7 @@ final class CopyCutOver {
             sentinel.command("SENTINEL", "SET", PRIMARY_NAME, "down-after-milliseconds", "" + HOLD.toMillis());
         }
         source.writer().resumeCalmly();
-        CompletableFuture<Copier.Ending> ending = copier.last();
+        List<CompletableFuture<Copier.Ending>> endings = copiers.last();
         long from = now();
         OrderedCutOver result = order(listener);
         long to = now();
@@ -80,15 +79,19 @@ final class CopyCutOver {
                                 : "it never asked to stop the writers, though the source cannot pause them");
             }
             TimeUnit.MILLISECONDS.sleep(LINGER_MILLIS);
-            expect(ending, CopierMain.CUT_OVER, "the copier").ifPresent(wrong::add);
+            wrong.addAll(expect(endings, CopierMain.CUT_OVER, "the copier"));
             leaveTheSource();
-            restarted = copier.last();
+            restarted = copiers.last();
         } else {
             source.writer().abandon();
-            waiter.holdsWithin(() -> ending.isDone() || copier.state().inStep(), ENDS_WITHIN);
-            if (ending.isDone()) {
-                wrong.add("the copier ended with: " + ending.join().why());
-            }
+            waiter.holdsWithin(
+                    () -> endings.stream().anyMatch(CompletableFuture::isDone)
+                            || copiers.state().inStep(),
+                    ENDS_WITHIN);
+            endings.stream()
+                    .filter(CompletableFuture::isDone)
+                    .forEach(ending ->
+                            wrong.add("the copier ended with: " + ending.join().why()));
         }
         judgement.add(CopyJudge.finding("faults of the cut-over by order", 1, wrong));
         source.side().comeNear();
@@ -158,22 +161,29 @@ final class CopyCutOver {
 
     /** Adds whether a copier that was started after the cut-over has refused to copy. It starts while the other judges work. */
     void judgeRestart() throws InterruptedException {
-        if (restarted != null) {
+        if (!restarted.isEmpty()) {
             judgement.add(CopyJudge.finding(
                     "restarted copiers that ignored the mark of the cut-over",
-                    1,
-                    expect(restarted, CopierMain.REFUSES_MARK, "the restarted copier").stream()
-                            .toList()));
+                    restarted.size(),
+                    expect(restarted, CopierMain.REFUSES_MARK, "the restarted copier")));
         }
     }
 
-    /** What is wrong with the way in which a copier ends. */
-    private Optional<String> expect(CompletableFuture<Copier.Ending> ending, int code, String who)
+    /** What is wrong with the way in which each member ends. */
+    private List<String> expect(List<CompletableFuture<Copier.Ending>> endings, int code, String copier)
             throws InterruptedException {
-        if (!waiter.holdsWithin(ending::isDone, ENDS_WITHIN)) {
-            return Optional.of(who + " has not ended within " + Words.duration(ENDS_WITHIN) + ": " + copier.kill());
+        waiter.holdsWithin(() -> endings.stream().allMatch(CompletableFuture::isDone), ENDS_WITHIN);
+        List<String> found = new ArrayList<>();
+        for (int member = 0; member < endings.size(); member++) {
+            String who = endings.size() == 1 ? copier : copier + " of member " + member;
+            Copier.Ending ended = endings.get(member).getNow(null);
+            if (ended == null) {
+                found.add(who + " has not ended within " + Words.duration(ENDS_WITHIN) + ": "
+                        + copiers.get(member).kill());
+            } else if (ended.code() != code) {
+                found.add(who + " ended with: " + ended.why());
+            }
         }
-        Copier.Ending ended = ending.join();
-        return ended.code() == code ? Optional.empty() : Optional.of(who + " ended with: " + ended.why());
+        return found;
     }
 }

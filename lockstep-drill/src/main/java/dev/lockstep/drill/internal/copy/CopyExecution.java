@@ -7,6 +7,7 @@ import dev.lockstep.drill.internal.copy.CopyContents.Held;
 import dev.lockstep.drill.internal.copy.CopyFaultTable.Trait;
 import dev.lockstep.drill.internal.copy.CopyPlan.Moment;
 import dev.lockstep.drill.internal.copy.CopyPlan.Strike;
+import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.drill.internal.faults.Waiter;
 import dev.lockstep.drill.internal.report.Ids;
 import dev.lockstep.drill.internal.report.Words;
@@ -20,13 +21,19 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** One run of a copy drill: its servers, its writer, its copier, its faults and its cut-over. */
+/** One run of a copy drill: its servers, its writer, its copiers, its faults and its cut-over. */
 public final class CopyExecution implements AutoCloseable {
     /* MIGRATE shifts a time of expiry by its own duration. So if slots have moved, the writer rewrites the expiring keys before the
      * cut-over. The times of expiry must then be equal too. A copy key by key needs no such help: it reads each moved key again. */
@@ -43,19 +50,19 @@ public final class CopyExecution implements AutoCloseable {
     private final CopySource source;
     private final CopySide target;
     private final Waiter waiter = new Waiter(this::now);
-    private final Copier copier;
+    private final Copiers copiers;
+    private final ListReader lists;
     private final EmptySource emptySource;
     private final CopyStriker striker;
-    private final List<CopyResult.Struck> struck = new ArrayList<>();
+    private final List<CopyResult.Struck> struck = new CopyOnWriteArrayList<>();
     private final List<CopyResult.Kill> kills = new ArrayList<>();
     private final List<CopyResult.Sample> samples = new ArrayList<>();
     private final List<String> restarts = new ArrayList<>();
     private final List<String> endings = new ArrayList<>();
-    private final List<String> notLive = new ArrayList<>();
+    private final List<String> notLive = new CopyOnWriteArrayList<>();
     private volatile long origin = System.nanoTime();
     private long shownAt;
     private long shownWrites;
-    private long fullCopies;
     private SyncProgress.Phase lastPhase = SyncProgress.Phase.CONNECTING;
 
     private CopyExecution(
@@ -71,11 +78,17 @@ public final class CopyExecution implements AutoCloseable {
         this.plan = plan;
         this.source = source;
         this.target = target;
-        String spool = folder.resolve("spool").toString();
-        Supplier<List<String>> input = () -> List.of(source.side().uriForCopier(), target.uriForCopier(), spool);
-        this.copier = new Copier(copierMain, input, this::sampled, this::ended);
-        this.emptySource = new EmptySource(source, target, copier, waiter, System::currentTimeMillis);
-        this.striker = new CopyStriker(source, target, copier, emptySource, waiter, this::killed);
+        this.copiers = new Copiers(
+                settings.members(),
+                copierMain,
+                () -> source.side().uriForCopier(),
+                target.uriForCopier(),
+                folder,
+                this::sampled,
+                this::ended);
+        this.lists = new ListReader(target);
+        this.emptySource = new EmptySource(source, target, copiers.get(0), waiter, System::currentTimeMillis);
+        this.striker = new CopyStriker(source, target, copiers, emptySource, waiter, this::killed);
     }
 
     public static CopyResult run(CopyDrillSettings settings, DrillListener listener) throws InterruptedException {
@@ -92,8 +105,14 @@ public final class CopyExecution implements AutoCloseable {
         CopyPlan plan = CopyPlan.of(settings);
         listener.onPhase("starting servers: " + plan.source().id() + " and "
                 + plan.target().id());
-        CompletableFuture<CopySide> starting = CompletableFuture.supplyAsync(() ->
-                CopySide.start("target", plan.target(), false, plan.distances().target(), settings.serverBin(), null));
+        CompletableFuture<CopySide> starting = CompletableFuture.supplyAsync(() -> CopySide.start(
+                "target",
+                plan.target(),
+                CopySide.SHARDS,
+                false,
+                plan.distances().target(),
+                settings.serverBin(),
+                null));
         try (CopySource source = new CopySource(plan, settings, new Waiter(System::nanoTime));
                 CopySide target = Waiter.join(starting)) {
             Path folder = Files.createTempDirectory("lockstep-drill-");
@@ -141,11 +160,9 @@ public final class CopyExecution implements AutoCloseable {
         samples.add(new CopyResult.Sample(at, lastPhase, 0, 0, source.acknowledged()));
     }
 
-    private synchronized void sampled(CopierState state) {
+    private synchronized void sampled() {
         long now = now();
-        if (state.phase() == SyncProgress.Phase.FULL_COPY && lastPhase != SyncProgress.Phase.FULL_COPY) {
-            fullCopies++;
-        }
+        CopierState state = copiers.state();
         boolean changed = state.phase() != lastPhase;
         lastPhase = state.phase();
         long writes = source.acknowledged();
@@ -170,26 +187,20 @@ public final class CopyExecution implements AutoCloseable {
         source.writer().start();
         listener.onPhase("copying");
         origin = System.nanoTime();
-        copier.start();
+        copiers.all().forEach(Copier::start);
+        if (hasMembers()) {
+            lists.start();
+        }
         KnownValues knownValues = source.knownValues();
         if (knownValues != null) {
             knownValues.watch(target.deployment().primary());
         }
         List<String> problems = new ArrayList<>();
         try {
-            for (Strike strike : plan.strikes()) {
-                if (strike.moment() == Moment.FULL_COPY) {
-                    awaitFullCopy(strike.part());
-                } else {
-                    awaitLive();
-                    TimeUnit.NANOSECONDS.sleep(strike.delay().toNanos());
-                }
-                listener.onFault(now(), strike.fault().what());
-                struck.add(striker.strike(strike));
-            }
+            playTracks();
             // A copier that has lost a connection in the last fault still shows the phase that it had.
-            waiter.holdsWithin(() -> copier.state().trouble().isEmpty(), LIVE_BOUND);
-            awaitLive();
+            waiter.holdsWithin(() -> copiers.state().trouble().isEmpty(), LIVE_BOUND);
+            awaitLive(() -> copiers.state().isLive());
         } catch (IllegalStateException e) {
             problems.add(String.valueOf(e.getMessage()));
         }
@@ -201,21 +212,62 @@ public final class CopyExecution implements AutoCloseable {
         return problems;
     }
 
-    private void awaitFullCopy(double part) throws InterruptedException {
-        waiter.holdsWithin(() -> isInFullCopy(copier.state(), part), LIVE_BOUND);
+    private boolean hasMembers() {
+        return settings.members() > 1;
+    }
+
+    private void playTracks() throws InterruptedException {
+        ExecutorService threads = Executors.newCachedThreadPool(task -> Daemons.create("drill-faults", task));
+        try {
+            List<Callable<Boolean>> tracks = plan.tracks().stream()
+                    .<Callable<Boolean>>map(track -> () -> {
+                        play(track);
+                        return true;
+                    })
+                    .toList();
+            for (Future<Boolean> track : threads.invokeAll(tracks)) {
+                track.get();
+            }
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof RuntimeException why ? why : new IllegalStateException(e.getCause());
+        } finally {
+            threads.shutdownNow();
+            threads.awaitTermination(
+                    LIVE_BOUND.toSeconds(), TimeUnit.SECONDS); // or a fault could start a copier after the end
+        }
+    }
+
+    /** A fault of a member waits for that member. A fault of the servers waits for any, because the others may be struck just then. */
+    private void play(List<Strike> track) throws InterruptedException {
+        for (Strike strike : track) {
+            List<Copier> awaited =
+                    strike.has(Trait.STRIKES_MEMBER) ? List.of(copiers.get(strike.pick())) : copiers.all();
+            if (strike.moment() == Moment.FULL_COPY) {
+                waiter.holdsWithin(() -> isInFullCopy(awaited.get(0).state(), strike.part()), LIVE_BOUND);
+            } else {
+                awaitLive(
+                        () -> awaited.stream().anyMatch(copier -> copier.state().isLive()));
+                TimeUnit.NANOSECONDS.sleep(strike.delay().toNanos());
+            }
+            synchronized (this) {
+                listener.onFault(now(), strike.fault().what());
+            }
+            struck.add(striker.strike(strike));
+        }
     }
 
     /** Also true once the copy is past that point. */
     private boolean isInFullCopy(CopierState state, double part) {
-        boolean far = state.part() >= 0 ? state.part() >= part : state.keys() >= part * settings.keys();
+        boolean far =
+                state.part() >= 0 ? state.part() >= part : state.keys() >= part * settings.keys() / settings.members();
         return (state.phase() == SyncProgress.Phase.FULL_COPY && far)
                 || state.phase() == SyncProgress.Phase.CATCH_UP
                 || state.phase() == SyncProgress.Phase.LIVE;
     }
 
-    private void awaitLive() throws InterruptedException {
-        if (!waiter.holdsWithin(() -> copier.state().phase() == SyncProgress.Phase.LIVE, LIVE_BOUND)) {
-            String why = "the copy is not live after " + Words.duration(LIVE_BOUND) + ": " + copier.state();
+    private void awaitLive(BooleanSupplier live) throws InterruptedException {
+        if (!waiter.holdsWithin(live, LIVE_BOUND)) {
+            String why = "the copy is not live after " + Words.duration(LIVE_BOUND) + ": " + copiers.state();
             notLive.add(why);
             throw new IllegalStateException(why);
         }
@@ -227,7 +279,7 @@ public final class CopyExecution implements AutoCloseable {
         if (refusal == null || knownValues == null) {
             return;
         }
-        judgement.add(refusal.judge(copier.keyByKeyReports()));
+        judgement.add(refusal.judge(copiers.get(0).keyByKeyReports()));
         judgement.add(striker.keywise().finding());
         judgement.checkValues(knownValues);
         long rate;
@@ -240,12 +292,22 @@ public final class CopyExecution implements AutoCloseable {
         }
     }
 
+    private void judgeMembers(CopyJudgement judgement, CopierState last) {
+        if (hasMembers()) {
+            judgement.addReading(lists.finding());
+            judgement.add(striker.members().finding());
+            if (last.shards() <= source.side().shards()) {
+                judgement.doubt("no slot has moved to the shard of another member");
+            }
+        }
+    }
+
     private CopyResult judge(List<String> problems, Consumer<CopySide> beforeJudging) throws InterruptedException {
         long length = now();
         listener.onPhase("waiting for the copy");
-        boolean inStep = waiter.holdsWithin(() -> copier.state().inStep(), LIVE_BOUND);
+        boolean inStep = waiter.holdsWithin(() -> copiers.state().inStep(), LIVE_BOUND);
         long caughtUp = inStep ? (now() - length) / 1_000_000 : -1;
-        CopierState state = copier.state();
+        CopierState state = copiers.state();
         CopyJudgement judgement = new CopyJudgement(source, target, waiter);
         problems.forEach(judgement::doubt);
         judgement.add(CopyJudge.finding("copiers that gave up", 1L + struck.size(), endings));
@@ -254,7 +316,7 @@ public final class CopyExecution implements AutoCloseable {
         judgement.add(CopyJudge.finding("in step at the end", 1, behind));
         emptySource.findings().forEach(judgement::add);
         listener.onPhase("cutting over");
-        CopyCutOver cutOver = new CopyCutOver(source, target, copier, waiter, judgement);
+        CopyCutOver cutOver = new CopyCutOver(source, target, copiers, waiter, judgement);
         CopyResult.CutOver ordered = cutOver.run(plan.sourcePauses(), listener);
         beforeJudging.accept(target);
         listener.onPhase("comparing type by type");
@@ -263,7 +325,9 @@ public final class CopyExecution implements AutoCloseable {
         listener.onPhase("verifying");
         judgement.verify();
         judgeKeywise(judgement, length);
+        judgeMembers(judgement, state);
         cutOver.judgeRestart();
+        long fullCopies = copiers.all().stream().mapToLong(Copier::fullCopies).sum();
         List<String> servers = new ArrayList<>();
         source.side().description().forEach(line -> servers.add("source: " + line));
         target.description().forEach(line -> servers.add("target: " + line));
@@ -274,7 +338,9 @@ public final class CopyExecution implements AutoCloseable {
                     plan.target(),
                     length,
                     servers,
-                    struck,
+                    struck.stream()
+                            .sorted(Comparator.comparingLong(CopyResult.Struck::fromNanos))
+                            .toList(),
                     kills,
                     restarts,
                     samples,
@@ -294,6 +360,7 @@ public final class CopyExecution implements AutoCloseable {
 
     @Override
     public void close() {
-        copier.close();
+        lists.close();
+        copiers.close();
     }
 }

@@ -27,7 +27,9 @@ final class CopyFaultTable {
         /** The source needs proxies between its servers. */
         CUTS_LINKS,
         /** MIGRATE moves keys, which shifts their times of expiry. */
-        MOVES_SLOTS
+        MOVES_SLOTS,
+        /** It strikes the member whose number is the strike's pick, while other faults go on. */
+        STRIKES_MEMBER
     }
 
     /** Injects the fault and heals it. Returns what it has struck, in words. */
@@ -77,6 +79,17 @@ final class CopyFaultTable {
             case FLUSH_SOURCE ->
                 row(NO_TIME, (it, strike) -> it.keywise().flush(strike.pick())).with(Trait.LOSES_WRITES);
             case SWAP_SOURCE -> row(NO_TIME, (it, strike) -> it.keywise().swap(strike.pick()));
+            case KILL_MEMBER ->
+                row(millis(0, 800), (it, strike) -> it.members().kill(strike)).with(Trait.STRIKES_MEMBER);
+            case REPLACE_MEMBER ->
+                row(millis(0, 800), (it, strike) -> it.members().replace(strike))
+                        .with(Trait.STRIKES_MEMBER);
+            case FREEZE_MEMBER ->
+                row(millis(500, 4_000), (it, strike) -> it.members().freeze(strike))
+                        .with(Trait.STRIKES_MEMBER);
+            case SUPERSEDE_MEMBER ->
+                row(millis(0, 1_500), (it, strike) -> it.members().supersede(strike))
+                        .with(Trait.STRIKES_MEMBER);
         };
     }
 

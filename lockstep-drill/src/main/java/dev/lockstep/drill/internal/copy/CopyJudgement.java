@@ -104,7 +104,11 @@ final class CopyJudgement {
     /** Reads the known values at the target a last time, and adds all that were wrong. */
     void checkValues(KnownValues knownValues) {
         knownValues.look(target.deployment().primary());
-        Judged read = knownValues.finding();
+        addReading(knownValues.finding());
+    }
+
+    /** Adds what a reader has seen at the target during the drill. */
+    void addReading(Judged read) {
         add(read);
         if (read.judged() < ENOUGH_WRITES) {
             doubt("the reader saw only " + read.judged() + " values at the target");

@@ -11,11 +11,12 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The plan of a copy drill: the kinds of deployments, their distances, and which fault strikes when. It depends only on the settings.
- * Each fault waits until the deployments have recovered from the one before.
+ * Each fault waits until the deployments have recovered from the one before in its {@linkplain #tracks track}.
  *
  * @param refusal null if the source allows PSYNC
  */
@@ -52,6 +53,8 @@ record CopyPlan(
     }
 
     private static final int MILLIS_PER_STRIKE = 10_000;
+    private static final Duration ROUND = Duration.ofSeconds(20);
+    private static final Duration BEYOND_THE_LEASE = Duration.ofMillis(10_500);
     private static final int BROKEN_FEEDS = 10;
     private static final List<Kind> KINDS = List.of(Kind.STANDALONE, Kind.SENTINEL, Kind.CLUSTER);
     private static final int[] DISTANCE_MILLIS = {0, 30, 150};
@@ -68,6 +71,9 @@ record CopyPlan(
         // A generator of its own, because a further draw from the other would change the faults of every seed.
         SplittableRandom setting = new SplittableRandom(settings.seed() ^ SETTING_SALT);
         Distances distances = new Distances(distance(setting), distance(setting));
+        if (settings.members() > 1) {
+            return ofMembers(settings, random);
+        }
         if (settings.changes() != null) {
             boolean renamed = settings.seed() % 2 == 0;
             SourceWithoutPsync refusal = new SourceWithoutPsync(settings.changes(), renamed, setting.nextBoolean());
@@ -140,6 +146,63 @@ record CopyPlan(
         return new CopyPlan(sharded ? Kind.CLUSTER : single, Kind.STANDALONE, distances, strikes, refusal);
     }
 
+    /**
+     * The successor of a member waits 10 s for its lease. So the faults of a round overlap: three members are taken away 4 s apart, the
+     * last after a freeze, while the servers have theirs. Every fourth seed has Sentinels as the target, and every third a far target.
+     */
+    private static CopyPlan ofMembers(CopyDrillSettings settings, SplittableRandom random) {
+        List<Strike> strikes = new ArrayList<>();
+        for (long round = 0; round < Math.max(1, settings.duration().dividedBy(ROUND)); round++) {
+            int first = random.nextInt(settings.members());
+            List<CopyFault> deck = new ArrayList<>(
+                    List.of(CopyFault.KILL_MEMBER, CopyFault.REPLACE_MEMBER, CopyFault.SUPERSEDE_MEMBER));
+            for (int turn = 0; !deck.isEmpty(); turn++) {
+                CopyFault fault = deck.remove(random.nextInt(deck.size()));
+                int member = (first + turn) % settings.members();
+                long delay = 4_000L * turn + random.nextInt(1_000);
+                if (deck.isEmpty()) {
+                    // One freeze in three outlasts the lease, with nobody to take over.
+                    Duration frozen =
+                            random.nextInt(3) == 0 ? BEYOND_THE_LEASE : lasting(CopyFault.FREEZE_MEMBER, random);
+                    strikes.add(new Strike(
+                            CopyFault.FREEZE_MEMBER, Moment.LIVE, 0, Duration.ofMillis(200), frozen, member, false));
+                    delay = Math.max(500, delay - frozen.toMillis());
+                }
+                Moment moment = round == 0 && turn == 0 && random.nextInt(3) == 0 ? Moment.FULL_COPY : Moment.LIVE;
+                strikes.add(new Strike(
+                        fault,
+                        moment,
+                        random.nextDouble(0.05, 0.9),
+                        Duration.ofMillis(delay),
+                        lasting(fault, random),
+                        member,
+                        false));
+            }
+            deck.addAll(List.of(
+                    CopyFault.KILL_SOURCE,
+                    CopyFault.KILL_TARGET,
+                    CopyFault.MOVE_SOURCE_SLOTS,
+                    CopyFault.MOVE_SOURCE_SLOTS));
+            while (!deck.isEmpty()) {
+                strikes.add(strike(deck.remove(random.nextInt(deck.size())), Moment.LIVE, false, random));
+            }
+        }
+        Kind target = settings.seed() % 4 == 0 ? Kind.SENTINEL : Kind.CLUSTER;
+        Duration far = Duration.ofMillis(settings.seed() % 3 == 0 ? DISTANCE_MILLIS[1] : 0);
+        return new CopyPlan(Kind.CLUSTER, target, new Distances(Duration.ZERO, far), strikes, null);
+    }
+
+    private static Duration lasting(CopyFault fault, SplittableRandom random) {
+        return CopyFaultTable.of(fault).lasting().draw(random);
+    }
+
+    /** The strikes of each member, and those of the servers. The tracks run side by side. */
+    List<List<Strike>> tracks() {
+        return List.copyOf(strikes.stream()
+                .collect(Collectors.groupingBy(strike -> strike.has(Trait.STRIKES_MEMBER) ? strike.pick() : -1))
+                .values());
+    }
+
     private static Kind any(SplittableRandom random) {
         return KINDS.get(random.nextInt(KINDS.size()));
     }
@@ -165,7 +228,7 @@ record CopyPlan(
     }
 
     private static Strike strike(CopyFault fault, Moment moment, boolean mayKill, SplittableRandom random) {
-        Duration lasting = CopyFaultTable.of(fault).lasting().draw(random);
+        Duration lasting = lasting(fault, random);
         return new Strike(
                 fault,
                 moment,

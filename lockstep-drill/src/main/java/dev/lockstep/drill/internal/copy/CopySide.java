@@ -16,11 +16,12 @@ import org.jspecify.annotations.Nullable;
 final class CopySide implements AutoCloseable {
 
     static final String PASSWORD = "drill";
-    private static final int SHARDS = 3;
+    static final int SHARDS = 3;
     private static final String TIMEOUTS = "?connectTimeout=3s&socketTimeout=2s";
 
     private final String name;
     private final Kind kind;
+    private final int shards;
     private final LocalDeployment deployment;
     private final Duration distance;
     private final @Nullable SourceWithoutPsync refusal;
@@ -28,6 +29,7 @@ final class CopySide implements AutoCloseable {
     private CopySide(
             String name,
             Kind kind,
+            int shards,
             LocalDeployment deployment,
             Duration distance,
             @Nullable SourceWithoutPsync refusal) {
@@ -35,10 +37,12 @@ final class CopySide implements AutoCloseable {
         this.refusal = refusal;
         this.name = name;
         this.kind = kind;
+        this.shards = kind == Kind.CLUSTER ? shards : 1;
         this.deployment = deployment;
     }
 
     /**
+     * @param shards how many it has if it is a cluster
      * @param links whether the links between its servers can be cut
      * @param distance the round trip to each of its servers, for a client that does not bypass it
      * @param refusal null if the servers allow PSYNC
@@ -46,6 +50,7 @@ final class CopySide implements AutoCloseable {
     static CopySide start(
             String name,
             Kind kind,
+            int shards,
             boolean links,
             Duration distance,
             @Nullable Path serverBin,
@@ -53,7 +58,7 @@ final class CopySide implements AutoCloseable {
         LocalRedis plan = switch (kind) {
             case STANDALONE -> LocalRedis.standalone();
             case SENTINEL -> LocalRedis.sentinel().quickDemotion(true);
-            case CLUSTER -> LocalRedis.cluster().shards(SHARDS).replicas(1);
+            case CLUSTER -> LocalRedis.cluster().shards(shards).replicas(1);
         };
         plan.password(PASSWORD).links(links || !distance.isZero());
         if (serverBin != null) {
@@ -66,7 +71,7 @@ final class CopySide implements AutoCloseable {
         if (!distance.isZero()) {
             deployment.distance(distance);
         }
-        return new CopySide(name, kind, deployment, distance, refusal);
+        return new CopySide(name, kind, shards, deployment, distance, refusal);
     }
 
     /** Ends the distance, which would only delay the judges. */
@@ -103,7 +108,7 @@ final class CopySide implements AutoCloseable {
     }
 
     int shards() {
-        return kind == Kind.CLUSTER ? SHARDS : 1;
+        return shards;
     }
 
     /** Such as {@code source node-2}. */
@@ -120,7 +125,7 @@ final class CopySide implements AutoCloseable {
                 + switch (kind) {
                     case STANDALONE -> "one server";
                     case SENTINEL -> "1 primary, " + replicas + ", 3 Sentinels, quorum 2";
-                    case CLUSTER -> "a cluster of 3 shards, each of 1 primary and " + replicas;
+                    case CLUSTER -> "a cluster of " + shards + " shards, each of 1 primary and " + replicas;
                 }
                 + (refusal == null ? "" : refusal.renamed() ? "; PSYNC is renamed away" : "; an ACL refuses PSYNC"));
         lines.addAll(deployment.nonDefaultSettings());

@@ -42,6 +42,7 @@ final class CopySource implements AutoCloseable {
         CopySide side = CopySide.start(
                 "source",
                 kind,
+                settings.members() > 1 ? 2 * settings.members() : CopySide.SHARDS,
                 plan.has(Trait.CUTS_LINKS),
                 plan.distances().source(),
                 settings.serverBin(),

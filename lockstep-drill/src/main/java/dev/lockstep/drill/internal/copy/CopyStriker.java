@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
-/** Injects and heals the faults of a copy drill, one after another. A fault is over when both deployments have recovered. */
+/** Injects and heals the faults of a copy drill. A fault is over when both deployments have recovered, or the member that it struck. */
 final class CopyStriker {
 
     private static final Duration BOUND = Duration.ofSeconds(90);
@@ -29,7 +29,12 @@ final class CopyStriker {
 
     private final CopySource source;
     private final CopySide target;
+    private final Copiers copiers;
+
+    /** The only one, unless the drill has members. */
     private final Copier copier;
+
+    private final MemberFaults members;
     private final EmptySource emptySource;
     private final KeywiseFaults keywise;
     private final Waiter waiter;
@@ -39,14 +44,16 @@ final class CopyStriker {
     CopyStriker(
             CopySource source,
             CopySide target,
-            Copier copier,
+            Copiers copiers,
             EmptySource emptySource,
             Waiter waiter,
             Consumer<CopierState> killed) {
         this.killed = killed;
         this.source = source;
         this.target = target;
-        this.copier = copier;
+        this.copiers = copiers;
+        this.copier = copiers.get(0);
+        this.members = new MemberFaults(copiers, waiter, killed);
         this.waiter = waiter;
         this.emptySource = emptySource;
         this.keywise = new KeywiseFaults(source, target, waiter);
@@ -60,6 +67,10 @@ final class CopyStriker {
         return target;
     }
 
+    MemberFaults members() {
+        return members;
+    }
+
     KeywiseFaults keywise() {
         return keywise;
     }
@@ -70,8 +81,11 @@ final class CopyStriker {
      * @throws IllegalStateException if a deployment does not recover
      */
     CopyResult.Struck strike(Strike strike) throws InterruptedException {
+        if (strike.has(Trait.STRIKES_MEMBER)) {
+            return strikeMember(strike);
+        }
         long from = waiter.clock().getAsLong();
-        SyncProgress.Phase phase = copier.state().phase();
+        SyncProgress.Phase phase = copiers.state().phase();
         Thread killing = new Thread(
                 () -> {
                     try {
@@ -107,6 +121,17 @@ final class CopyStriker {
                 from,
                 healed,
                 waiter.clock().getAsLong());
+    }
+
+    private CopyResult.Struck strikeMember(Strike strike) throws InterruptedException {
+        Copier member = copiers.get(strike.pick());
+        long from = waiter.clock().getAsLong();
+        SyncProgress.Phase phase = member.state().phase();
+        String victim = CopyFaultTable.of(strike.fault()).action().strike(this, strike);
+        long healed = waiter.clock().getAsLong();
+        waiter.await(() -> member.state().phase() != SyncProgress.Phase.CONNECTING, BOUND, victim + " copies again");
+        return new CopyResult.Struck(
+                strike.fault(), victim, phase, from, healed, waiter.clock().getAsLong());
     }
 
     String restartCopier(Strike strike) throws InterruptedException {
@@ -237,15 +262,25 @@ final class CopyStriker {
                 .toList();
     }
 
-    String move(CopySide side, int pick) throws InterruptedException {
+    /** Slots that go from one primary to another. */
+    record Move(LocalServer from, LocalServer to, List<Integer> slots) {}
+
+    private static Move anyMove(CopySide side, int pick) {
         List<LocalServer> primaries = side.deployment().primaries();
         LocalServer from = primaries.get(pick % primaries.size());
         LocalServer to = primaries.get((pick + 1 + pick % (primaries.size() - 1)) % primaries.size());
-        List<Integer> slots = side.refusal() == null ? range(from, pick) : busySlots(from);
+        return new Move(from, to, side.refusal() == null ? range(from, pick) : busySlots(from));
+    }
+
+    String move(CopySide side, int pick) throws InterruptedException {
+        Move move = copiers.all().size() > 1 ? MemberFaults.move(side, pick) : anyMove(side, pick);
         for (int tries = 1; ; tries++) {
             try {
-                side.deployment().moveSlots(from, to, slots).run();
-                return slots.size() + " slots of " + side.label(from) + " to " + to.name();
+                side.deployment()
+                        .moveSlots(move.from(), move.to(), move.slots())
+                        .run();
+                return move.slots().size() + " slots of " + side.label(move.from()) + " to "
+                        + move.to().name();
             } catch (LocalRedisException e) {
                 if (tries == MOVE_TRIES) {
                     throw e;

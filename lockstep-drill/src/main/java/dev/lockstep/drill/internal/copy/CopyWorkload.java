@@ -4,6 +4,7 @@ import dev.lockstep.local.SampleLoad;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -70,7 +71,18 @@ final class CopyWorkload {
     }
 
     private String key(String type, int group, int which) {
-        return slots == Slots.ANY ? type + ":" + group + ":" + which : type + ":{" + group + "}:" + which;
+        return slots == Slots.ANY ? type + ":" + group + ":" + which : tagged(type, group, which);
+    }
+
+    /** The names of all lists that get elements, in a source that is a cluster. */
+    static List<String> listsOfCluster() {
+        return IntStream.range(0, GROUPS * OF_A_GROUP)
+                .mapToObj(i -> tagged(LIST, i / OF_A_GROUP, i % OF_A_GROUP))
+                .toList();
+    }
+
+    private static String tagged(String type, int group, int which) {
+        return type + ":{" + group + "}:" + which;
     }
 
     private String any(String type, int group) {

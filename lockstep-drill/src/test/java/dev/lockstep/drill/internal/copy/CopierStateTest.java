@@ -19,9 +19,9 @@ class CopierStateTest {
         CopierState state = CopierState.of(new SyncProgress(
                 Duration.ofSeconds(1),
                 List.of(lane(Phase.LIVE, 10, 10, ""), lane(Phase.FULL_COPY, 20, 30, "slow\nthere"))));
-        assertThat(state).isEqualTo(new CopierState(Phase.FULL_COPY, 0.75, 30, 60, 20, false, "slow\nthere"));
+        assertThat(state).isEqualTo(new CopierState(Phase.FULL_COPY, 0.75, 30, 60, 20, false, 2, "slow\nthere"));
         assertThat(CopierState.parse(state.line()))
-                .isEqualTo(new CopierState(Phase.FULL_COPY, 0.75, 30, 60, 20, false, "slow there"));
+                .isEqualTo(new CopierState(Phase.FULL_COPY, 0.75, 30, 60, 20, false, 2, "slow there"));
     }
 
     @Test

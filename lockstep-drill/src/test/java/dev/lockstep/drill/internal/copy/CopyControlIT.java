@@ -1,5 +1,6 @@
 package dev.lockstep.drill.internal.copy;
 
+import static dev.lockstep.drill.CopyDrillSettings.Kind.CLUSTER;
 import static dev.lockstep.drill.CopyDrillSettings.Kind.STANDALONE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
@@ -13,6 +14,7 @@ import dev.lockstep.drill.DrillListener;
 import dev.lockstep.drill.Verdict;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.Existing;
+import io.lettuce.core.cluster.SlotHash;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.EnumSet;
@@ -27,7 +29,7 @@ import org.junit.jupiter.api.Test;
 class CopyControlIT {
 
     private static CopySide side(String name) {
-        return CopySide.start(name, STANDALONE, false, Duration.ZERO, DrillFixtures.serverBin(), null);
+        return CopySide.start(name, STANDALONE, 1, false, Duration.ZERO, DrillFixtures.serverBin(), null);
     }
 
     private static void write(LocalServer server, String... commands) {
@@ -85,6 +87,24 @@ class CopyControlIT {
                 assertThat(CopyJudge.lost(CopyContents.of(side), Map.of(), Long.MAX_VALUE))
                         .isEmpty();
             }
+        }
+    }
+
+    @Test
+    void aDoubledPushIsFoundThoughTheListIsRightAgainAtTheEnd() {
+        try (CopySide target =
+                        CopySide.start("target", CLUSTER, 3, false, Duration.ZERO, DrillFixtures.serverBin(), null);
+                ListReader reader = new ListReader(target)) {
+            List<String> lists = CopyWorkload.listsOfCluster();
+            LocalServer node = target.deployment().primary(SlotHash.getSlot(lists.get(0)));
+            write(node, "RPUSH list:{0}:0 e1 e2", "RPUSH list:{0}:1 e1");
+            reader.look();
+            write(node, "RPUSH list:{0}:0 e2");
+            reader.look();
+            write(node, "RPOP list:{0}:0");
+            reader.look();
+            assertThat(reader.finding().evidence()).containsExactly("e2 was twice in list:{0}:0");
+            assertThat(reader.finding().judged()).isEqualTo(6);
         }
     }
 

@@ -11,6 +11,7 @@ import dev.lockstep.drill.CopyFault;
 import dev.lockstep.drill.internal.copy.CopyPlan.Moment;
 import dev.lockstep.drill.internal.copy.CopyPlan.Strike;
 import dev.lockstep.drill.internal.faults.ScheduleText;
+import java.time.Duration;
 import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.List;
@@ -178,5 +179,25 @@ class CopyPlanTest {
                 .isThrownBy(() -> CopyFault.parse("kill-copier,earthquake"))
                 .withMessageContaining("Unknown fault 'earthquake' of a copy. Known are: all, usual, kill-copier,")
                 .withMessageContaining("move-source-slots");
+    }
+
+    @Test
+    void everyDrillOfMembersHasEveryFaultAndStrikesEveryMember() {
+        for (long seed = 1; seed <= 20; seed++) {
+            CopyDrillSettings settings =
+                    CopyDrillSettings.random(seed).withMembers(3).withDuration(Duration.ofSeconds(20));
+            CopyPlan plan = CopyPlan.of(settings);
+            assertThat(plan.strikes().stream().map(strike -> strike.fault().id()))
+                    .containsOnly(
+                            "kill-member",
+                            "replace-member",
+                            "freeze-member",
+                            "supersede-member",
+                            "kill-source",
+                            "kill-target",
+                            "move-source-slots");
+            assertThat(plan.tracks()).hasSize(4);
+            assertThat(settings.command()).contains("--members 3");
+        }
     }
 }

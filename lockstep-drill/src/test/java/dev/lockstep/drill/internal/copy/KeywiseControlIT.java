@@ -27,7 +27,7 @@ class KeywiseControlIT {
         Waiter waiter = new Waiter(System::nanoTime);
         try (CopySource source = new CopySource(CopyPlan.of(settings), settings, waiter);
                 CopySide target = CopySide.start(
-                        "target", Kind.STANDALONE, false, Duration.ZERO, DrillFixtures.serverBin(), null)) {
+                        "target", Kind.STANDALONE, 1, false, Duration.ZERO, DrillFixtures.serverBin(), null)) {
             KnownValues knownValues = Objects.requireNonNull(source.knownValues());
             LocalServer server = target.deployment().primary();
             knownValues.next();
@@ -52,7 +52,7 @@ class KeywiseControlIT {
     @Test
     void theComparisonTellsDatabasesApart() {
         try (CopySide side =
-                CopySide.start("source", Kind.STANDALONE, false, Duration.ZERO, DrillFixtures.serverBin(), null)) {
+                CopySide.start("source", Kind.STANDALONE, 1, false, Duration.ZERO, DrillFixtures.serverBin(), null)) {
             LocalServer server = side.deployment().primary();
             server.command("SET", "key", "value");
             server.command("COPY", "key", "key", "DB", "1");
