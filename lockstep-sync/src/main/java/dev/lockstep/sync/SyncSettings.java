@@ -276,7 +276,25 @@ public final class SyncSettings {
                     "--existing keep is for a restore or a load of files: a copy that follows its source must"
                             + " be the only writer of its keys. Choose fail or replace, or take a backup and restore it");
         }
+        if (!options.member.isOnly()) {
+            requireFitForMembers();
+        }
         return this;
+    }
+
+    private void requireFitForMembers() {
+        if (source.mode() != Deployment.Mode.CLUSTER) {
+            throw new SyncException("Members share the shards of a cluster, and the source " + source
+                    + " has one shard. Leave out --member, or name the source with redis-cluster://");
+        }
+        if (options.existing == Existing.WIPE) {
+            throw new SyncException("--existing wipe cannot go with --member, since a flush would remove what other"
+                    + " members have copied. Empty the target first, or choose --existing replace");
+        }
+        if (options.endsByCutOver) {
+            throw new SyncException("A member cannot cut over by itself. Leave all members running, and give the order"
+                    + " with lockstep cut-over");
+        }
     }
 
     Deployment source() {

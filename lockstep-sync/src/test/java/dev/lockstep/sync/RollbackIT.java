@@ -86,6 +86,32 @@ class RollbackIT {
         }
     }
 
+    @Test
+    @EnabledIfSystemProperty(named = "lockstep.older-jar", matches = ".+")
+    void membersGoOnWithItsCopyAndItIsRefusedUntilASingleProcessHasRun() throws InterruptedException, IOException {
+        try (LocalDeployment source = LocalRedis.cluster().replicas(0).start();
+                LocalDeployment target = LocalRedis.cluster().replicas(0).start()) {
+            Copies.fill(source, "first:", 100, 10);
+            runOlder(source, target, 0);
+            Copies.fill(source, "second:", 100, 10);
+            SyncSettings settings = Copies.slow(source, target, spool);
+            try (Sync one = Copies.inStep(settings.member(new Member(0, 2)), BOUND);
+                    Sync other = Copies.inStep(settings.member(new Member(1, 2)), BOUND)) {
+                runAsItIs(source, target, 1);
+                Copies.fill(source, "third:", 100, 10);
+                SyncIT.assertEqual(source, target);
+                Copies.awaitInStep(one, BOUND);
+                Copies.awaitInStep(other, BOUND);
+            }
+            runAsItIs(source, target, 1);
+            Copies.inStep(settings, BOUND).close();
+            Copies.fill(source, "fourth:", 100, 10);
+            runOlder(source, target, 0);
+            SyncIT.assertEqual(source, target);
+            assertThat(Copies.fullCopies(source.primaries())).matches("(sync_full:1)+");
+        }
+    }
+
     /** A release before this one can make neither of these copies. docs/upgrade.md has the step. */
     @ParameterizedTest
     @ValueSource(strings = {"mapped", "key by key"})
@@ -117,14 +143,20 @@ class RollbackIT {
 
     private void runOlder(LocalDeployment source, LocalDeployment target, int exitCode)
             throws IOException, InterruptedException {
-        String jar = System.getProperty("lockstep.older-jar");
-        if (jar.contains("471e93b")) {
+        if (System.getProperty("lockstep.older-jar").contains("471e93b")) {
             String line = "HDEL '" + OwnKeys.UNNAMED.records() + "' source begun format";
             assertThat(Path.of("../docs/upgrade.md"))
                     .content(StandardCharsets.UTF_8)
                     .contains(line);
             target.primaries().get(0).command(line.replace("'", "").split(" ", -1));
         }
+        runAsItIs(source, target, exitCode);
+    }
+
+    /** Without the step of docs/upgrade.md. */
+    private void runAsItIs(LocalDeployment source, LocalDeployment target, int exitCode)
+            throws IOException, InterruptedException {
+        String jar = System.getProperty("lockstep.older-jar");
         Path log = spool.resolve("log");
         Process older = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),

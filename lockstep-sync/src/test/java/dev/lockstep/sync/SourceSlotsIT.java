@@ -10,16 +10,10 @@ import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.key.SlotTags;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.topology.SlotRange;
-import io.lettuce.core.RedisException;
-import io.lettuce.core.cluster.RedisClusterClient;
-import io.lettuce.core.cluster.api.StatefulRedisClusterConnection;
-import io.lettuce.core.cluster.api.sync.RedisAdvancedClusterCommands;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.BitSet;
 import java.util.List;
-import java.util.Random;
-import java.util.concurrent.atomic.AtomicBoolean;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -30,7 +24,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Copies of a Redis Cluster whose slots move from shard to shard meanwhile. */
 @Timeout(180)
-@SuppressWarnings("deprecation") // applications send PSETEX
 class SourceSlotsIT {
 
     private static final Duration BOUND = Duration.ofSeconds(60);
@@ -42,54 +35,8 @@ class SourceSlotsIT {
         return Copies.inStep(Copies.between(source, target, spool), BOUND);
     }
 
-    /** Writes to a few slots, wherever they are, until it is closed: what must be done once, and in order. */
-    private static final class Load implements AutoCloseable {
-        private final AtomicBoolean over = new AtomicBoolean();
-        private final RedisClusterClient client;
-        private final Thread thread;
-
-        Load(LocalDeployment source) {
-            client = RedisClusterClient.create(
-                    "redis://127.0.0.1:" + source.primary(0).port());
-            StatefulRedisClusterConnection<String, String> connection = client.connect();
-            thread = new Thread(() -> write(connection.sync()));
-            thread.start();
-        }
-
-        private void write(RedisAdvancedClusterCommands<String, String> commands) {
-            Random random = new Random(1);
-            while (!over.get()) {
-                String tag = "{" + SlotTags.of(random.nextInt(40)) + "}";
-                String key = tag + random.nextInt(20);
-                try {
-                    switch (random.nextInt(6)) {
-                        case 0 -> commands.del(key);
-                        case 1 -> commands.incr(key + ":count");
-                        case 2 -> commands.rpush(key + ":list", "x" + random.nextInt());
-                        case 3 -> commands.lpop(key + ":list");
-                        case 4 -> commands.psetex(key, 60_000, "some");
-                        default -> commands.append(key, "more");
-                    }
-                } catch (RedisException e) {
-                    // a redirection too many; whether it was done does not matter here
-                }
-            }
-        }
-
-        void end() throws InterruptedException {
-            over.set(true);
-            thread.join();
-        }
-
-        @Override
-        public void close() {
-            over.set(true);
-            client.shutdown();
-        }
-    }
-
     /** Once a move has ended, a node may need a moment to hear of it. */
-    private static void move(LocalDeployment source, LocalServer from, LocalServer to, int first, int last) {
+    static void move(LocalDeployment source, LocalServer from, LocalServer to, int first, int last) {
         Awaitility.await()
                 .atMost(BOUND)
                 .ignoreExceptions()
@@ -116,7 +63,7 @@ class SourceSlotsIT {
                 LocalDeployment target = LocalRedis.standalone().start()) {
             LocalServer one = source.primary(0);
             LocalServer other = source.primary(16_000);
-            try (Load load = new Load(source);
+            try (SlotWriter load = new SlotWriter(source);
                     Sync sync = start(source, target)) {
                 String copies = Copies.fullCopies(source.primaries());
                 move(source, one, other, 0, 19);
@@ -136,7 +83,7 @@ class SourceSlotsIT {
     void aShardThatComesToTheSourceIsCopiedToo() throws Exception {
         try (LocalDeployment source = LocalRedis.cluster().replicas(0).start();
                 LocalDeployment target = LocalRedis.cluster().replicas(0).start()) {
-            try (Load load = new Load(source);
+            try (SlotWriter load = new SlotWriter(source);
                     Sync sync = start(source, target)) {
                 LocalServer one = source.primary(0);
                 String copies = Copies.fullCopies(source.primaries());
@@ -160,7 +107,7 @@ class SourceSlotsIT {
                 LocalDeployment target = LocalRedis.standalone().start()) {
             LocalServer one = source.primary(0);
             LocalServer other = source.primary(16_000);
-            try (Load load = new Load(source)) {
+            try (SlotWriter load = new SlotWriter(source)) {
                 start(source, target).close();
                 move(source, one, other, 0, 39);
                 move(source, other, one, 0, 39);
@@ -229,7 +176,7 @@ class SourceSlotsIT {
             try (LocalDeployment target = toCluster
                             ? LocalRedis.cluster().shards(2).replicas(0).start()
                             : LocalRedis.standalone().start();
-                    Load load = new Load(source)) {
+                    SlotWriter load = new SlotWriter(source)) {
                 String copies;
                 try (Sync sync = start(source, target)) {
                     copies = Copies.fullCopies(source.primaries());
@@ -258,7 +205,7 @@ class SourceSlotsIT {
             fillMovingSlots(source);
             LocalServer one = source.primary(0);
             LocalServer other = source.primary(16_000);
-            try (Load load = new Load(source);
+            try (SlotWriter load = new SlotWriter(source);
                     Sync sync = start(source, target)) {
                 String copies = Copies.fullCopies(source.primaries());
                 one.command("CONFIG", "SET", "rdb-key-save-delay", "50000");
@@ -286,7 +233,7 @@ class SourceSlotsIT {
             assumeMovesAtOnce(source);
             fillMovingSlots(source);
             List<LocalServer> old = List.copyOf(source.primaries());
-            try (Load load = new Load(source);
+            try (SlotWriter load = new SlotWriter(source);
                     Sync sync = start(source, target)) {
                 String copies = Copies.fullCopies(old);
                 LocalServer added = source.addShard();

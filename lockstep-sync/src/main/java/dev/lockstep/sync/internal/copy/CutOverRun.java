@@ -1,32 +1,24 @@
 package dev.lockstep.sync.internal.copy;
 
 import dev.lockstep.sync.CutOver;
+import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copier.SourceCopier;
 import dev.lockstep.sync.internal.copy.CutOverDecision.Baseline;
 import dev.lockstep.sync.internal.copy.CutOverDecision.Step;
 import dev.lockstep.sync.internal.copy.SourcePause.PausedAt;
-import dev.lockstep.sync.internal.keywise.KeywiseCopier;
 import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.EarlyProof;
 import dev.lockstep.sync.internal.preflight.CutOverChecks;
-import dev.lockstep.sync.internal.server.ShardNodes;
-import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.Shard;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Ends a copy by the steps that {@link CutOverDecision} chooses. Used for one cut-over. Confined to one thread. */
-final class CutOverRun implements AutoCloseable {
+final class CutOverRun implements Ending {
 
     private static final long POLL_MILLIS = 1;
 
@@ -35,21 +27,18 @@ final class CutOverRun implements AutoCloseable {
     private final CopyContext context;
     private final SourcePause pause;
     private final WriteStop stop;
-    private final Runnable stopTheWriters;
+    private final Order.Terms terms;
     private final Proof proof;
+    private final CutOverListener listener;
     private final Consumer<String> steps;
     private final HandOver handOver;
+    private final ShareComparison share;
+    private final OtherMembers others;
 
     /** Is started only if nothing pauses the writes. */
     private final WriteWatch watch;
 
     private final SentinelFailover failover;
-
-    private int comparisons;
-    private EarlyProof.@Nullable Comparison comparison;
-
-    /** The state when the early comparison began; null without one. */
-    private @Nullable Baseline baseline;
 
     /** What the watch had seen when the writes ended. */
     private WriteWatch.Seen atStop;
@@ -58,51 +47,52 @@ final class CutOverRun implements AutoCloseable {
     private @Nullable StopWait stopWait;
 
     private List<PausedAt> positions = List.of();
-    private long setbacksBefore;
 
-    /** Says what the target lacks, as text for the user; null if it has everything. */
-    private Supplier<@Nullable String> lacking = () -> null;
-
-    /** What a copy key by key was asked for. */
-    private CompletableFuture<Void> inStep = CompletableFuture.completedFuture(null);
-
-    /** @param steps receives a line for the user at each step */
     CutOverRun(
             RunningCopy copy,
-            SourcePause pause,
-            WriteWatch watch,
             HandOver handOver,
+            OtherMembers others,
+            Order.Terms terms,
             WriteStop stop,
             Proof proof,
-            Consumer<String> steps,
-            Runnable stopTheWriters) {
-        this.stop = stop;
-        this.stopTheWriters = stopTheWriters;
+            CutOverListener listener) {
         this.copy = copy;
         this.copier = copy.copier();
         this.context = copy.context();
-        this.pause = pause;
-        this.proof = proof;
-        this.steps = steps;
         this.handOver = handOver;
-        this.watch = watch;
+        this.others = others;
+        this.terms = terms;
+        this.stop = stop;
+        this.proof = proof;
+        this.listener = listener;
+        this.steps = listener::step;
+        this.share = new ShareComparison(copy, stop, proof, steps);
+        this.pause = new SourcePause(copy.source(), stop == WriteStop.PAUSE, context::now, steps);
+        this.watch = new WriteWatch(copy.source(), context::now, terms.quiet());
         this.atStop = watch.seen();
         this.failover = new SentinelFailover(copy.source());
     }
 
-    CutOver run(Duration hold) throws InterruptedException {
-        copy.awaitInStep(steps);
-        new CutOverChecks(copy.source(), context.target(), context.options()).require(pause.pauses());
-        requireSameAddresses();
-        try (watch;
+    @Override
+    public CutOver run() throws InterruptedException {
+        try (pause;
+                watch;
                 failover) {
+            others.giveOrders(terms);
+            copy.awaitInStep(line -> {
+                others.throwFailure();
+                steps.accept(line);
+            });
+            new CutOverChecks(copy.source(), context.target(), context.options()).require(pause.pauses());
+            requireSameAddresses();
+            others.throwFailure();
             if (stop == WriteStop.ASK) {
                 startWatch();
-                stopWait = new StopWait(watch, context, steps, stopTheWriters);
+                stopWait = new StopWait(watch, context, steps, listener::stopTheWriters);
             }
-            return takeSteps(hold);
+            return takeSteps(terms.hold());
         } finally {
-            inStep.cancel(false);
+            share.stopAsking();
         }
     }
 
@@ -117,7 +107,9 @@ final class CutOverRun implements AutoCloseable {
                 case COMPARE -> step = compare();
                 case END_COPY -> step = endCopy();
                 case HAND_OVER -> {
-                    return handOver(hold);
+                    CutOver end = handOver(hold);
+                    others.done(end);
+                    return end;
                 }
                 case REPORT_UNEQUAL -> {
                     return new CutOver(false, positions.isEmpty() ? Duration.ZERO : withoutWrites(), Duration.ZERO);
@@ -127,57 +119,15 @@ final class CutOverRun implements AutoCloseable {
     }
 
     private Step compareEarly() throws InterruptedException {
-        Baseline before = baselineNow();
-        EarlyProof.Comparison begun = comparesEarly() && proof instanceof EarlyProof early
-                ? early.begin(context.touched(), context.target(), steps)
-                : null;
-        comparison = begun;
-        baseline = begun == null ? null : before;
-        if (begun == null) {
+        boolean isEarly = share.compareEarly();
+        if (!others.awaitReady(share::keepUp)) {
+            return Step.REPORT_UNEQUAL;
+        }
+        if (!isEarly) {
             return CutOverDecision.endOfWrites(stop);
         }
-        comparisons++;
-        steps.accept("Comparing while writes go on ...");
-        begun.compareAll();
-        copy.awaitInStep(steps);
         connect(); // before the last rounds: keys that change while it connects would lengthen the pause
-        boolean mayBeEqual = begun.narrow(pause.pauses());
-        return afterEarlyComparison(mayBeEqual, lostTrack());
-    }
-
-    /** Without a feed, a copy key by key lags by a whole round. A comparison could then hardly be narrowed. */
-    private boolean comparesEarly() {
-        return stop == WriteStop.PAUSE || (stop == WriteStop.ASK && !lacksFeed());
-    }
-
-    private boolean lacksFeed() {
-        return copier instanceof KeywiseCopier keywise && keywise.changeDetection() == ChangeDetection.Kind.NONE;
-    }
-
-    /** Why the early comparison is void; null if it is not, or there is none. */
-    private @Nullable String lostTrack() {
-        if (comparison == null) {
-            return null;
-        }
-        return baselineNow().equals(baseline) ? comparison.lostTrack() : "a failure interrupted the copy";
-    }
-
-    private Step afterEarlyComparison(boolean mayBeEqual, @Nullable String lostTrack) throws InterruptedException {
-        Step next = CutOverDecision.afterEarlyComparison(stop, comparisons, mayBeEqual, lostTrack);
-        if (next == Step.COMPARE_EARLY) {
-            steps.accept("The comparison begins again, because " + lostTrack + ".");
-            closeComparison();
-            copy.awaitInStep(steps);
-        }
-        return next;
-    }
-
-    private Baseline baselineNow() {
-        Map<String, String> histories = new HashMap<>();
-        for (Shard shard : copy.source().shards()) {
-            histories.put(shard.name(), ShardNodes.lineage(shard));
-        }
-        return new Baseline(copier.setbacks(), histories);
+        return share.narrow();
     }
 
     private void connect() throws InterruptedException {
@@ -189,6 +139,9 @@ final class CutOverRun implements AutoCloseable {
     }
 
     private Step pause() throws InterruptedException {
+        if (!others.awaitReady(share::keepUp)) { // one may have begun again
+            return Step.REPORT_UNEQUAL;
+        }
         connect(); // a server may have closed a connection during an early comparison
         failover.requireNone();
         steps.accept(
@@ -199,7 +152,7 @@ final class CutOverRun implements AutoCloseable {
             startWatch();
         }
         positions = pause.begin();
-        Step next = CutOverDecision.afterPause(baseline, positions);
+        Step next = CutOverDecision.afterPause(share.baseline(), positions);
         askForTheRest();
         return next;
     }
@@ -220,12 +173,16 @@ final class CutOverRun implements AutoCloseable {
             steps.accept("A client has written to " + watch.seen().writtenTo() + " of the source again. Waiting until"
                     + " all writers have stopped ...");
         }
-        inStep.cancel(false);
+        share.stopAsking();
         positions = List.of();
-        WriteWatch.Seen quiet = wait.await(whyTheStopIsLong(), comparison != null, this::keepUp);
-        String lostTrack = lostTrack();
+        Baseline baseline = share.baseline();
+        WriteWatch.Seen quiet = wait.await(share.whyTheStopIsLong(), baseline != null, () -> {
+            others.throwFailure();
+            return share.keepUp();
+        });
+        String lostTrack = share.lostTrack();
         if (quiet == null || lostTrack != null || (baseline != null && !baseline.isHistoryOf(quiet.positions()))) {
-            return afterEarlyComparison(true, Objects.requireNonNullElse(lostTrack, "a primary was replaced"));
+            return share.afterEarlyComparison(true, Objects.requireNonNullElse(lostTrack, "a primary was replaced"));
         }
         atStop = quiet;
         positions = quiet.positions();
@@ -233,36 +190,9 @@ final class CutOverRun implements AutoCloseable {
         return Step.APPLY_THE_REST;
     }
 
-    /** A warning if the application will be down for a time that grows with the data; null if not. */
-    private @Nullable String whyTheStopIsLong() {
-        if (comparison == null) {
-            return (lacksFeed() ? "The source does not report which keys change, so every" : "Every")
-                    + " key is compared after the writers have stopped. The application is down for that long.";
-        }
-        return copier instanceof KeywiseCopier keywise && !keywise.seesAllChanges()
-                ? "The source does not show that it reports every change, so every key is read once more after the"
-                        + " writers have stopped. The application is down for that long."
-                : null;
-    }
-
-    /** Returns false if the early comparison is void. */
-    private boolean keepUp() throws InterruptedException {
-        copy.throwFailure();
-        if (comparison != null && lostTrack() == null) {
-            comparison.keepUp();
-        }
-        return lostTrack() == null;
-    }
-
     private void askForTheRest() {
-        if (copier instanceof KeywiseCopier keywise) {
-            CompletableFuture<Void> settled = keywise.whenInStep();
-            inStep = settled;
-            lacking = () ->
-                    settled.isDone() && !settled.isCompletedExceptionally() ? null : "Keys still waited to be copied";
-        } else {
-            lacking = () -> CutOverDecision.lacking(positions, copier.progress());
-        }
+        others.ask(Call.Kind.COMPARE, positions);
+        share.askForTheRest();
     }
 
     private Step apply(Step step) throws InterruptedException {
@@ -272,7 +202,7 @@ final class CutOverRun implements AutoCloseable {
             if (stop == WriteStop.ASK && watch.seen().isWrittenSince(atStop)) {
                 return Step.AWAIT_STOP;
             }
-            String lacks = lacking.get();
+            String lacks = share.lacking(positions);
             if (lacks != null) {
                 pause.check();
                 copy.throwFailure();
@@ -292,69 +222,63 @@ final class CutOverRun implements AutoCloseable {
 
     private Step compare() throws InterruptedException {
         handOver.awaitReplicas();
-        steps.accept("The target holds all that was acknowledged. Comparing" + (baseline == null ? "" : " the rest")
-                + " ...");
-        setbacksBefore = baseline == null ? copier.setbacks() : baseline.setbacks();
+        steps.accept("The target holds all that was acknowledged. Comparing"
+                + (share.baseline() == null ? "" : " the rest") + " ...");
         if (stop == WriteStop.ASK) {
             return compareInQuiet();
         }
-        boolean equal = holds();
-        report();
+        boolean equal = share.holds();
+        share.report();
+        equal &= others.awaitAnswers(this::checkPause);
         String writtenTo = writtenTo();
         positions = pause.checkNow();
         copy.throwFailure();
-        return CutOverDecision.afterComparison(equal, writtenTo, isHindered());
+        return CutOverDecision.afterComparison(equal, writtenTo, share.isHindered());
     }
 
     private Step compareInQuiet() throws InterruptedException {
         boolean equal;
         try {
-            equal = holds();
+            equal = share.holds();
         } catch (SyncException e) {
-            if (lostTrack() == null) {
+            if (share.lostTrack() == null) {
                 throw e;
             }
             return Step.AWAIT_STOP; // which begins the comparison again
         }
+        boolean answered = others.awaitAnswers(() -> !watch.seen().isWrittenSince(atStop));
         WriteWatch.Seen seen = watch.look();
         positions = seen.positions();
         copy.throwFailure();
-        Step next = CutOverDecision.afterComparisonInQuiet(equal, seen.isQuietSince(atStop), isHindered());
+        Step next = CutOverDecision.afterComparisonInQuiet(
+                equal && answered, seen.isQuietSince(atStop), share.isHindered());
         if (next == Step.REPORT_UNEQUAL) {
-            report();
+            share.report();
         }
         return next;
     }
 
-    private boolean holds() throws InterruptedException {
-        if (comparison != null) {
-            return comparison.holds();
-        }
-        return proof instanceof EarlyProof early ? early.holds(steps, context::now) : proof.holds();
-    }
-
-    private void report() {
-        if (comparison != null) {
-            comparison.report();
-        }
-    }
-
-    private boolean isHindered() {
-        return copier.setbacks() != setbacksBefore;
+    private boolean checkPause() {
+        pause.check();
+        return true;
     }
 
     private Step endCopy() throws InterruptedException {
-        if (stopWait != null && (!stopWait.confirm(atStop) || isHindered() || lostTrack() != null)) {
+        if (stopWait != null && (!stopWait.confirm(atStop) || share.isHindered() || share.lostTrack() != null)) {
             return Step.AWAIT_STOP;
         }
         failover.requireNone();
         requireSameAddresses();
+        others.ask(Call.Kind.STOP, positions);
         copy.stopCopier();
         copier.throwFailure();
+        if (!others.awaitAnswers(this::checkPause)) {
+            throw new IllegalStateException("A member has stopped with a share that is not equal");
+        }
         if (stop != WriteStop.ASK) {
             pause.checkNow();
         }
-        return CutOverDecision.afterEndOfCopy(stop, lacking.get(), writtenTo(), isHindered());
+        return CutOverDecision.afterEndOfCopy(stop, share.lacking(positions), writtenTo(), share.isHindered());
     }
 
     private void requireSameAddresses() throws InterruptedException {
@@ -363,13 +287,12 @@ final class CutOverRun implements AutoCloseable {
     }
 
     private CutOver handOver(Duration hold) throws InterruptedException {
-        handOver.removeRecords(
-                positions.stream().map(at -> copier.numberOf(at.shard())).toList(), proof, pause::check);
+        handOver.removeRecords(share.shardNumbers(positions), proof, pause::check);
         failover.requireNone();
         if (stop == WriteStop.ASK) {
             return endInQuiet();
         }
-        if (baseline == null) { // after an early comparison the pause must be short, so close() does this
+        if (share.baseline() == null) { // after an early comparison the pause must be short, so close() does this
             handOver.removeOtherOwnKeys();
         }
         Duration held = pause.hold(hold);
@@ -380,7 +303,7 @@ final class CutOverRun implements AutoCloseable {
         String mayWriteAgain = watch.takeWriters().stillConnected();
         WriteWatch.Seen seen = watch.look();
         CutOverDecision.afterHandOverInQuiet(writtenTo(seen));
-        report();
+        share.report();
         steps.accept(seen.describe() + mayWriteAgain);
         return new CutOver(true, withoutWrites(), Duration.ZERO);
     }
@@ -411,18 +334,12 @@ final class CutOverRun implements AutoCloseable {
         return new SyncException("The source's writes could not be counted: " + why + ". Try again");
     }
 
-    private void closeComparison() {
-        if (comparison != null) {
-            comparison.close();
-            comparison = null;
-        }
-    }
-
     /** Ends the comparison, and removes the own keys that {@link #handOver} has left in the target. */
     @Override
     public void close() {
-        try (handOver) {
-            closeComparison();
+        try (handOver;
+                others) {
+            share.close();
         }
     }
 }

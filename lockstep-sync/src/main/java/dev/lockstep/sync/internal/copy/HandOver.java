@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.outlet.Canaries;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CutOverMark;
+import dev.lockstep.sync.internal.outlet.Deal;
 import dev.lockstep.sync.internal.outlet.LeaseKeeper;
 import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
@@ -106,7 +107,11 @@ final class HandOver implements AutoCloseable {
                     throw emptied();
                 }
                 recordsMayBeGone = true;
+                context.ownership().membership().outliveDeal(true);
                 deleteRecords(primaries.records());
+                if (context.options().deal != null) { // a member that takes the cut-over for failed must not go on
+                    context.fence().shutOutFormerWriters(primaries);
+                }
                 replicated.await();
             });
         } catch (RetryLaterException e) {
@@ -115,9 +120,22 @@ final class HandOver implements AutoCloseable {
         keysLeft = true;
     }
 
+    /** What a member checks before member 0 removes the records. */
+    void requireNothingLost(List<Integer> shardNumbers) throws InterruptedException {
+        try {
+            withRetries(ATTEMPTS, primaries -> {
+                context.fence().shutOutClosedWriters(primaries);
+                checkRecords(shardNumbers, primaries);
+            });
+        } catch (RetryLaterException e) {
+            throw new SyncException("The target could not be checked: " + e.getMessage() + ". Give the order again", e);
+        }
+    }
+
     /** In one transaction with the mark, since a copy that finds neither would overwrite the target. */
     private void deleteRecords(ServerConnection node) throws RetryLaterException, InterruptedException {
-        CommandWords delete = CommandWords.of("DEL", context.own().records());
+        CommandWords delete =
+                CommandWords.of("DEL", context.own().records(), context.own().deal());
         if (markedSource == null) {
             node.ask(delete);
             return;
@@ -205,6 +223,10 @@ final class HandOver implements AutoCloseable {
             keeper.stopRenewing(); // or it would take the missing lease for a loss
             context.ownership().register().leave(records);
             records.ask("DEL", context.own().owner(), context.own().epoch());
+            Deal deal = context.options().deal;
+            if (deal != null) {
+                records.ask(context.ownership().membership().removingLeases(deal));
+            }
             replicated.await();
         });
     }

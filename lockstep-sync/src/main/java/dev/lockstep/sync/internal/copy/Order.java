@@ -9,18 +9,23 @@ import java.util.Properties;
  * @param id tells it from other orders
  * @param addressee the process that held the target's lease when the order was given. No other one may carry it out.
  * @param isCalledOff whether the sender has withdrawn it
+ * @param call what member 0 asks another member for; only such an order has more than the first one
  */
-public record Order(String id, String addressee, Terms terms, boolean isCalledOff) {
+public record Order(String id, String addressee, Terms terms, boolean isCalledOff, Call call) {
 
     /** What the user has chosen. The setters of {@code CutOverOrder} explain each. */
     public record Terms(Duration hold, boolean mayPause, boolean comparesPaused, Duration quiet) {}
 
     Order addressedTo(String owner) {
-        return new Order(id, owner, terms, isCalledOff);
+        return new Order(id, owner, terms, isCalledOff, call);
     }
 
     Order calledOff() {
-        return new Order(id, addressee, terms, true);
+        return new Order(id, addressee, terms, true, call);
+    }
+
+    Order asking(Call next) {
+        return new Order(id, addressee, terms, isCalledOff, next);
     }
 
     Properties toFields() {
@@ -32,6 +37,7 @@ public record Order(String id, String addressee, Terms terms, boolean isCalledOf
         fields.setProperty("compares-paused", Boolean.toString(terms.comparesPaused));
         fields.setProperty("quiet", terms.quiet.toString());
         fields.setProperty("called-off", Boolean.toString(isCalledOff));
+        call.addTo(fields);
         return fields;
     }
 
@@ -45,6 +51,7 @@ public record Order(String id, String addressee, Terms terms, boolean isCalledOf
                         Boolean.parseBoolean(fields.getProperty("may-pause")),
                         Boolean.parseBoolean(fields.getProperty("compares-paused")),
                         Duration.parse(fields.getProperty("quiet", ""))),
-                Boolean.parseBoolean(fields.getProperty("called-off")));
+                Boolean.parseBoolean(fields.getProperty("called-off")),
+                Call.of(fields));
     }
 }

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.copy;
 
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Reply;
@@ -32,12 +33,15 @@ final class OrderKeys implements AutoCloseable {
     record Received(OrderReport report, Duration age) {}
 
     private final ServerAccess target;
-    private final OwnKeys own;
+    private final String orderKey;
+    private final String reportKey;
     private @Nullable ServerConnection connected;
 
-    OrderKeys(ServerAccess target, OwnKeys own) {
+    /** @param member whom the orders are for */
+    OrderKeys(ServerAccess target, OwnKeys own, Member member) {
         this.target = target;
-        this.own = own;
+        this.orderKey = own.order(member);
+        this.reportKey = own.report(member);
     }
 
     /** The connection to the primary that has the keys. After an exception, call {@link #close} to get a new one. */
@@ -55,8 +59,8 @@ final class OrderKeys implements AutoCloseable {
     /** Null if there is none. */
     @Nullable
     Order order() throws RetryLaterException, InterruptedException {
-        String text = node().ask("GET", own.order()).string();
-        return text == null ? null : parse(own.order(), text, Order::of);
+        String text = node().ask("GET", orderKey).string();
+        return text == null ? null : parse(orderKey, text, Order::of);
     }
 
     /** Places an order, or renews it. Returns false if another one is there. */
@@ -66,7 +70,7 @@ final class OrderKeys implements AutoCloseable {
             return false;
         }
         String life = Long.toString(ORDER_LIFE.toMillis());
-        return node().ask("SET", own.order(), text(order.toFields()), "PX", life, there == null ? "NX" : "XX")
+        return node().ask("SET", orderKey, text(order.toFields()), "PX", life, there == null ? "NX" : "XX")
                         instanceof Reply.Status
                 || place(order);
     }
@@ -74,7 +78,7 @@ final class OrderKeys implements AutoCloseable {
     void write(OrderReport report) throws RetryLaterException, InterruptedException {
         node().ask(
                         "SET",
-                        own.report(),
+                        reportKey,
                         text(report.toFields()),
                         "PX",
                         Long.toString(lifeOf(report).toMillis()));
@@ -85,10 +89,10 @@ final class OrderKeys implements AutoCloseable {
     Received reportOn(String id) throws RetryLaterException, InterruptedException {
         List<Reply> replies = node().askIn(
                         0,
-                        List.of(CommandWords.of("GET", own.report()), CommandWords.of("PTTL", own.report())),
+                        List.of(CommandWords.of("GET", reportKey), CommandWords.of("PTTL", reportKey)),
                         error -> false);
         String text = replies.get(0).string();
-        OrderReport report = text == null ? null : parse(own.report(), text, OrderReport::of);
+        OrderReport report = text == null ? null : parse(reportKey, text, OrderReport::of);
         return report == null || !report.id().equals(id)
                 ? null
                 : new Received(report, lifeOf(report).minusMillis(replies.get(1).number(0)));
@@ -99,7 +103,7 @@ final class OrderKeys implements AutoCloseable {
     }
 
     void removeBoth() throws RetryLaterException, InterruptedException {
-        node().ask("DEL", own.order(), own.report());
+        node().ask("DEL", orderKey, reportKey);
     }
 
     private static String text(Properties fields) {

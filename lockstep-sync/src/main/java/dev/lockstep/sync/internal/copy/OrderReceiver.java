@@ -23,6 +23,9 @@ final class OrderReceiver implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(OrderReceiver.class);
     private static final long IDLE_MILLIS = 1_000;
     private static final long BUSY_MILLIS = 200;
+
+    /** The source is paused while a call of member 0 is on its way. */
+    private static final long CALL_MILLIS = 20;
     /** A failover or a flush of the target may remove the order, until its sender renews it. */
     private static final Duration ORDER_BACK_WITHIN = Duration.ofSeconds(5);
 
@@ -32,10 +35,19 @@ final class OrderReceiver implements AutoCloseable {
     interface Copy {
 
         /** @throws SyncException if the cut-over has failed */
-        OrderedCutOver cutOver(Order.Terms terms, CutOverListener listener) throws InterruptedException;
+        OrderedCutOver cutOver(Order.Terms terms, CutOverListener listener, Leader leader) throws InterruptedException;
 
         /** @throws SyncException if the copy has ended without a cut-over */
         void throwFailure();
+    }
+
+    /** Member 0, as another member sees it during a cut-over. Thread-safe. */
+    interface Leader {
+
+        Call latestCall();
+
+        /** @param answer null if this member is not ready any more */
+        void answer(Call.@Nullable Answer answer);
     }
 
     private final Copy copy;
@@ -50,6 +62,7 @@ final class OrderReceiver implements AutoCloseable {
     /** Why the running cut-over is interrupted; null if it is not. */
     private volatile @Nullable String calledOff;
 
+    private volatile Call call = Call.FIRST;
     private volatile boolean isClosing;
     private String lastProblem = "";
 
@@ -57,7 +70,7 @@ final class OrderReceiver implements AutoCloseable {
         this.copy = copy;
         this.context = context;
         this.listener = listener;
-        this.keys = new OrderKeys(context.target(), context.own());
+        this.keys = new OrderKeys(context.target(), context.own(), context.options().member);
         thread.setDaemon(true);
     }
 
@@ -106,6 +119,7 @@ final class OrderReceiver implements AutoCloseable {
 
     private void serve(Order order) throws InterruptedException {
         calledOff = null;
+        call = order.call();
         Thread worker = new Thread(() -> carryOut(order), "lockstep-cut-over");
         worker.setDaemon(true);
         worker.start();
@@ -116,7 +130,7 @@ final class OrderReceiver implements AutoCloseable {
                 if (isClosing) {
                     callOff(worker, "sync is stopping");
                 }
-                awaitNews(BUSY_MILLIS);
+                awaitNews(isLed() ? CALL_MILLIS : BUSY_MILLIS);
             }
             sayLastWord();
         } finally {
@@ -135,18 +149,29 @@ final class OrderReceiver implements AutoCloseable {
             keys.write(report);
             Order now = report.isFinal() ? order : keys.order();
             if (now != null && now.id().equals(order.id())) {
+                if (now.call().number() > call.number()) { // a failover may bring back an earlier one
+                    call = now.call();
+                }
                 if (now.isCalledOff()) {
                     callOff(worker, "the order was withdrawn");
                 }
             } else if (context.now() - orderSeenAt < ORDER_BACK_WITHIN.toNanos()) {
                 return orderSeenAt;
             } else {
-                callOff(worker, "the command that gave the order has died, hangs, or cannot reach the target");
+                callOff(
+                        worker,
+                        (isLed() ? "member 0" : "the command that gave the order")
+                                + " has died, hangs, or cannot reach the target");
             }
         } catch (RetryLaterException | OperatorNeededException e) {
             note(e); // the sender cannot reach the target either, and no cut-over succeeds without it
         }
         return context.now();
+    }
+
+    /** Whether the orders come from member 0. */
+    private boolean isLed() {
+        return context.options().member.index() > 0;
     }
 
     private void callOff(Thread worker, String why) {
@@ -190,7 +215,17 @@ final class OrderReceiver implements AutoCloseable {
         String failure = "The cut-over has ended with an error; see the output of sync";
         try {
             both.step("The " + order.addressee() + " has taken the order to cut over.");
-            OrderedCutOver result = copy.cutOver(order.terms(), both);
+            OrderedCutOver result = copy.cutOver(order.terms(), both, new Leader() {
+                @Override
+                public Call latestCall() {
+                    return call;
+                }
+
+                @Override
+                public void answer(Call.@Nullable Answer answer) {
+                    change(now -> now.withAnswer(answer));
+                }
+            });
             if (!result.cutOver().done()) {
                 tell(() -> listener.step("No cut-over: the comparison's verdict is "
                         + result.verification().verdict() + ". The copy goes on."));
@@ -210,7 +245,9 @@ final class OrderReceiver implements AutoCloseable {
     private String whyFailed(Exception failure) {
         if (calledOff != null
                 && (failure instanceof InterruptedException || failure.getCause() instanceof InterruptedException)) {
-            return "The cut-over is called off, because " + calledOff + ". The application may write to the source";
+            return isLed()
+                    ? "This member has left the cut-over, because " + calledOff
+                    : "The cut-over is called off, because " + calledOff + ". The application may write to the source";
         }
         if (!(failure instanceof SyncException)) {
             LOG.warn("A cut-over has failed", failure);
@@ -221,10 +258,14 @@ final class OrderReceiver implements AutoCloseable {
     private String stateOfCopy() {
         try {
             copy.throwFailure();
-            return isClosing ? "Start sync again to continue the copy" : "Sync keeps running";
+            return isClosing ? "Start sync again to continue the copy" : sync() + " keeps running";
         } catch (SyncException e) {
-            return "Sync has ended. " + e.getMessage();
+            return sync() + " has ended. " + e.getMessage();
         }
+    }
+
+    private String sync() {
+        return context.options().member.isOnly() ? "Sync" : "Member " + context.options().member;
     }
 
     /** The comparison's threads report, too. */

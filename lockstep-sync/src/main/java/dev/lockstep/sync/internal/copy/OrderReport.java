@@ -7,6 +7,7 @@ import dev.lockstep.sync.verify.VerifyResult;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Properties;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
@@ -21,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param stopAskedAt the count of lines when the user was asked to stop the writers; -1 if the user was not asked
  * @param result null until the cut-over is done, or has found that the sides are not equal
  * @param failure why the cut-over has ended without a result; null if it has not
+ * @param answer to member 0; null while this member is not ready, and in a report to the operator
  */
 record OrderReport(
         String id,
@@ -28,30 +30,35 @@ record OrderReport(
         List<String> lines,
         long stopAskedAt,
         @Nullable OrderedCutOver result,
-        @Nullable String failure) {
+        @Nullable String failure,
+        Call.@Nullable Answer answer) {
 
     private static final int KEPT_LINES = 50;
 
     static OrderReport taken(String id) {
-        return new OrderReport(id, 0, List.of(), -1, null, null);
+        return new OrderReport(id, 0, List.of(), -1, null, null, null);
     }
 
     OrderReport withLine(String line) {
         List<String> kept = new ArrayList<>(lines.subList(lines.size() == KEPT_LINES ? 1 : 0, lines.size()));
         kept.add(line);
-        return new OrderReport(id, count + 1, List.copyOf(kept), stopAskedAt, result, failure);
+        return new OrderReport(id, count + 1, List.copyOf(kept), stopAskedAt, result, failure, answer);
     }
 
     OrderReport withStopAsked() {
-        return new OrderReport(id, count, lines, count, result, failure);
+        return new OrderReport(id, count, lines, count, result, failure, answer);
     }
 
     OrderReport withResult(OrderedCutOver end) {
-        return new OrderReport(id, count, lines, stopAskedAt, end, null);
+        return new OrderReport(id, count, lines, stopAskedAt, end, null, answer);
     }
 
     OrderReport withFailure(String why) {
-        return new OrderReport(id, count, lines, stopAskedAt, null, why);
+        return new OrderReport(id, count, lines, stopAskedAt, null, why, answer);
+    }
+
+    OrderReport withAnswer(Call.@Nullable Answer next) {
+        return new OrderReport(id, count, lines, stopAskedAt, result, failure, next);
     }
 
     boolean isFinal() {
@@ -80,6 +87,9 @@ record OrderReport(
             put(fields, "paused", result.cutOver().paused());
             put(fields, "held", result.cutOver().held());
             put(fields, result.verification());
+        } else if (answer != null) {
+            put(fields, "answer", answer.number());
+            Optional.ofNullable(answer.found()).ifPresent(found -> put(fields, found));
         }
         return fields;
     }
@@ -101,7 +111,11 @@ record OrderReport(
                 texts(fields, "line"),
                 number(fields, "stop-asked-at"),
                 result,
-                fields.getProperty("failure"));
+                fields.getProperty("failure"),
+                fields.containsKey("answer")
+                        ? new Call.Answer(
+                                number(fields, "answer"), fields.containsKey("keys") ? verification(fields) : null)
+                        : null);
     }
 
     private static void put(Properties fields, VerifyResult found) {

@@ -2,11 +2,13 @@ package dev.lockstep.sync.internal.copy;
 
 import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.CutOverListener;
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.OrderedCutOver;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.CopyRegister;
 import dev.lockstep.sync.internal.outlet.CutOverMark;
+import dev.lockstep.sync.internal.outlet.Deal;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.time.Duration;
@@ -30,12 +32,23 @@ public final class OrderSender implements AutoCloseable {
 
     private static final Duration TARGET_BACK_WITHIN = Duration.ofMinutes(1);
 
+    /** A member writes its report many times a second. */
+    private static final Duration MEMBER_SILENT_AFTER = Duration.ofSeconds(3);
+
     private final OrderKeys keys;
     private final OwnKeys own;
     private final CutOverListener listener;
     private final LongSupplier clock;
 
-    private Order order = new Order("", "", new Order.Terms(Duration.ZERO, false, false, Duration.ZERO), false);
+    private Member addressee;
+    private volatile Order order =
+            new Order("", "", new Order.Terms(Duration.ZERO, false, false, Duration.ZERO), false, Call.FIRST);
+    private volatile Call call = Call.FIRST;
+    private volatile Call.@Nullable Answer answer;
+
+    /** When the copy wrote the latest report. */
+    private volatile long reportedAt;
+
     private long renewedAt;
     /** When the order was placed or called off, or a report on it was last seen. */
     private long heardAt;
@@ -48,7 +61,13 @@ public final class OrderSender implements AutoCloseable {
 
     /** @param clock monotonic nanoseconds */
     public OrderSender(ServerAccess target, OwnKeys own, CutOverListener listener, LongSupplier clock) {
-        this.keys = new OrderKeys(target, own);
+        this(target, own, Member.ONLY, listener, clock);
+    }
+
+    /** For the orders of member 0 to another member. Other threads may then call the methods that are not public. */
+    OrderSender(ServerAccess target, OwnKeys own, Member addressee, CutOverListener listener, LongSupplier clock) {
+        this.keys = new OrderKeys(target, own, addressee);
+        this.addressee = addressee;
         this.own = own;
         this.listener = listener;
         this.clock = clock;
@@ -57,7 +76,7 @@ public final class OrderSender implements AutoCloseable {
     /** See {@code CutOverOrder.give}. */
     public OrderedCutOver send(String id, Order.Terms terms) throws InterruptedException {
         try {
-            order = new Order(id, runningCopy(), terms, false);
+            order = new Order(id, runningCopy(), terms, false, call);
         } catch (RetryLaterException e) {
             throw new SyncException("The order could not be given: " + e.getMessage() + ". Try again", e);
         }
@@ -75,9 +94,36 @@ public final class OrderSender implements AutoCloseable {
         return result;
     }
 
-    /** The process that holds the target's lease. */
+    void ask(Call next) {
+        call = next;
+    }
+
+    /** Null while the member is not ready. */
+    Call.@Nullable Answer answer() {
+        return answer;
+    }
+
+    boolean isSilent() {
+        return hasPassed(MEMBER_SILENT_AFTER, reportedAt);
+    }
+
+    boolean isWithdrawn() {
+        return order.isCalledOff();
+    }
+
+    /** The process that holds the target's lease, or that of the member. */
     private String runningCopy() throws RetryLaterException, InterruptedException {
-        String owner = keys.node().ask("GET", own.owner()).string();
+        Deal deal = addressee.isOnly() ? Deal.read(keys.node(), own) : null;
+        if (deal != null) {
+            addressee = deal.members().get(0);
+            for (Member member : deal.members()) {
+                requireOwner(member);
+            }
+        }
+        if (!addressee.isOnly()) {
+            return requireOwner(addressee);
+        }
+        String owner = owner(addressee);
         if (owner != null) {
             return owner;
         }
@@ -94,6 +140,19 @@ public final class OrderSender implements AutoCloseable {
         }
         throw new SyncException(seen + ". Start sync, leave it running, and give the order again with the same --to"
                 + (own.isNamed() ? " and --copy-name" : ""));
+    }
+
+    private @Nullable String owner(Member member) throws RetryLaterException, InterruptedException {
+        return keys.node().ask("GET", own.owner(member)).string();
+    }
+
+    private String requireOwner(Member member) throws RetryLaterException, InterruptedException {
+        String owner = owner(member);
+        if (owner == null) {
+            throw new SyncException("Member " + member + " of the copy does not run, and a cut-over needs all"
+                    + " members. No write was paused. Start it, and give the order again");
+        }
+        return owner;
     }
 
     private Optional<CutOverMark> markOfCopy() throws RetryLaterException, InterruptedException {
@@ -145,10 +204,17 @@ public final class OrderSender implements AutoCloseable {
         if (received != null) {
             heardAt = clock.getAsLong();
             isTaken = true;
+            reportedAt = heardAt - received.age().toNanos();
+            if (!received.report().isFinal()) {
+                answer = received.report().answer();
+            }
             show(received.report());
             if (received.report().isFinal()) {
                 hasEnded = true;
                 return asOfNow(received.report(), received.age());
+            }
+            if (addressee.index() > 0 && order.isCalledOff() && isSilent()) { // it cannot end a cut-over by itself
+                return received.report().withFailure(whyNoReport());
             }
         } else if (isTaken) {
             if (hasPassed(REPORT_BACK_WITHIN, heardAt)) {
@@ -161,15 +227,16 @@ public final class OrderSender implements AutoCloseable {
         } else if (hasPassed(TAKEN_WITHIN, heardAt)) {
             callOff();
         }
-        if (hasPassed(RENEW_EVERY, renewedAt)) {
+        if (hasPassed(RENEW_EVERY, renewedAt) || order.call().number() != call.number()) {
             renew();
         }
         return null;
     }
 
     private void renew() throws RetryLaterException, InterruptedException {
-        String owner = isTaken ? null : keys.node().ask("GET", own.owner()).string();
+        String owner = isTaken ? null : owner(addressee);
         order = owner == null ? order : order.addressedTo(owner); // a restarted sync may have taken over
+        order = order.asking(call);
         if (!keys.place(order) && !isTaken) {
             throw new SyncException("Another order to cut over is under way. Follow it where it was given, or end it"
                     + " there with Ctrl-C. If that command has died, its order ends within 10 s");

@@ -7,23 +7,19 @@ import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copier.CopyEvents;
+import dev.lockstep.sync.internal.copier.IdleCopier;
 import dev.lockstep.sync.internal.copier.SourceCopier;
 import dev.lockstep.sync.internal.keywise.KeywiseCopier;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
-import dev.lockstep.sync.internal.outlet.EarlyProof;
 import dev.lockstep.sync.internal.outlet.LeaseKeeper;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.preflight.CopyWay;
-import dev.lockstep.sync.internal.preflight.CutOverChecks;
-import dev.lockstep.sync.internal.preflight.KnownDeployment;
-import dev.lockstep.sync.internal.preflight.PreflightRun;
 import dev.lockstep.sync.internal.preflight.Waiting;
 import dev.lockstep.sync.internal.psync.PsyncCopier;
 import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.source.PsyncOffer;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.verify.VerifyResult;
@@ -68,6 +64,7 @@ public final class RunningCopy implements AutoCloseable {
     /** Why a failed cut-over has ended the copy; null if none has. */
     private volatile @Nullable String endedBecause;
 
+    private volatile boolean expectsEndOfLease;
     private volatile @Nullable OrderReceiver orders;
 
     /**
@@ -99,31 +96,26 @@ public final class RunningCopy implements AutoCloseable {
         this.source = opened(Waiting.open(from, threads, "source"), ServerAccess::close);
         ServerAccess target = opened(Waiting.open(to, threads, "target"), ServerAccess::close);
         this.events = new CopyEvents(options.listener);
-        this.context = new CopyContext(target, from.toString(), options, events::leftOut, clock, wallClock);
-
-        PreflightRun checks = new PreflightRun(source, target, options);
-        PsyncOffer offer = checks.offer();
-        checks.require(offer);
-        KnownDeployment known = checks.checkOtherCopies();
-        this.keeper = opened(LeaseKeeper.start(context), LeaseKeeper::close);
-        if (keeper.storedRecord().shards().isEmpty()
-                || !known.isSourceOf(keeper.storedRecord())) { // a copy that resumes checks each write
-            checks.checkMapping(offer);
-        }
-        TargetPreparation preparation = new TargetPreparation(context, events, known);
-        CopyRecord stored = preparation.prepare(keeper.storedRecord());
-        try {
-            checks.checkOtherCopies(); // a copy in the other direction may have begun at the same time
-        } catch (SyncException | OperatorNeededException e) {
-            preparation.undo(stored);
-            throw e;
-        }
-        preparation.removeMarks();
-        this.way = checks.way(offer, stored);
-        this.copier = startCopier(stored);
+        CopyStart.Begun begun = new CopyStart(
+                        source,
+                        target,
+                        options,
+                        events,
+                        chosen -> new CopyContext(target, from.toString(), chosen, events::leftOut, clock, wallClock))
+                .begin();
+        this.keeper = opened(begun.keeper(), LeaseKeeper::close);
+        this.context = begun.context();
+        this.way = begun.way();
+        this.copier = startCopier(begun.stored());
     }
 
     private SourceCopier startCopier(CopyRecord stored) {
+        if (context.selection().slots().isEmpty()) {
+            LOG.warn(
+                    "Member {} has nothing to copy: the source had fewer shards than members",
+                    context.options().member);
+            return new IdleCopier();
+        }
         if (way.isKeywise()) {
             KeywiseCopier keywise = new KeywiseCopier(
                     source,
@@ -170,12 +162,17 @@ public final class RunningCopy implements AutoCloseable {
         copier.close();
     }
 
+    /** For a member that has stopped its copier. Member 0 will remove its lease, which is no failure. */
+    void expectEndOfLease() {
+        expectsEndOfLease = true;
+    }
+
     /** After a cut-over that has failed late. Returns false if the copy cannot go on in this process. */
     private boolean resumeCopier() {
         Thread.interrupted(); // it has called the cut-over off, and the thread of an order ends anyway
         try (TargetNodes primaries = context.connect()) {
             CopyRecord stored = new TargetStore(primaries).storedRecord();
-            if (stored.shards().isEmpty()) {
+            if (stored.shards().isEmpty() && context.options().member.isOnly()) { // a member has checked its deal
                 return false;
             }
             copier = startCopier(stored);
@@ -210,54 +207,32 @@ public final class RunningCopy implements AutoCloseable {
 
     /** @param steps receives a line for the user at each step */
     public CutOver cutOver(Duration hold, Proof proof, Consumer<String> steps) throws InterruptedException {
+        if (!context.options().member.isOnly()) {
+            throw new SyncException("Member " + context.options().member + " cannot cut over by itself. Let all members"
+                    + " accept orders, and give them one with CutOverOrder or lockstep cut-over");
+        }
         WriteStop stop = context.options().writesStopped ? WriteStop.STOPPED : WriteStop.PAUSE;
-        return cutOver(hold, Duration.ZERO, stop, new HandOver(keeper, context, null), proof, steps, () -> {});
+        Order.Terms terms = new Order.Terms(hold, stop == WriteStop.PAUSE, false, Duration.ZERO);
+        HandOver handOver = new HandOver(keeper, context, null);
+        CutOverListener listener = new CutOverListener() {
+            @Override
+            public void step(String line) {
+                steps.accept(line);
+            }
+        };
+        return end(
+                new CutOverRun(this, handOver, new OtherMembers(context, steps), terms, stop, proof, listener),
+                handOver);
     }
 
-    /** Pauses the source's writes if it can and may, and leaves a mark in the target. */
-    CutOver cutOverByOrder(Order.Terms terms, EarlyProof live, Proof proof, CutOverListener listener)
-            throws InterruptedException {
-        boolean pauses;
-        try {
-            CutOverChecks checks = new CutOverChecks(source, context.target(), context.options());
-            pauses = terms.mayPause() && !context.options().writesStopped && checks.canPause();
-            checks.require(pauses);
-            checks.requireComparison(live.sourceLogin(), live.targetLogin());
-        } catch (OperatorNeededException e) {
-            throw e.forUser();
-        }
-        if (!pauses) {
-            listener.step("The source " + (terms.mayPause() ? "cannot pause writes" : "will not be paused")
-                    + ", so you will be told when to stop the writers. Keep them running until then.");
-        }
-        return cutOver(
-                terms.hold(),
-                terms.quiet(),
-                pauses ? WriteStop.PAUSE : WriteStop.ASK,
-                new HandOver(keeper, context, source.deployment().toString()),
-                proof,
-                listener::step,
-                listener::stopTheWriters);
-    }
-
-    private CutOver cutOver(
-            Duration hold,
-            Duration quiet,
-            WriteStop stop,
-            HandOver handOver,
-            Proof proof,
-            Consumer<String> steps,
-            Runnable stopTheWriters)
-            throws InterruptedException {
+    /** Runs a cut-over. If that fails, the copy goes on if it can. */
+    CutOver end(Ending run, HandOver handOver) throws InterruptedException {
         if (!isCuttingOver.compareAndSet(false, true)) {
             throw new SyncException("Another cut-over of this copy is under way, or done");
         }
-        SourcePause pause = new SourcePause(source, stop == WriteStop.PAUSE, context::now, steps);
-        CutOverRun run = new CutOverRun(
-                this, pause, new WriteWatch(source, context::now, quiet), handOver, stop, proof, steps, stopTheWriters);
         boolean done = false;
-        try (pause) {
-            CutOver end = run.run(hold);
+        try {
+            CutOver end = run.run();
             done = end.done();
             return end;
         } catch (OperatorNeededException e) {
@@ -268,6 +243,8 @@ public final class RunningCopy implements AutoCloseable {
             } else {
                 handOver.removeMark();
                 run.close();
+                context.ownership().membership().outliveDeal(false);
+                expectsEndOfLease = false;
                 if (lastProgress != null && !(handOver.isOrdered() && resumeCopier())) {
                     endedBecause = "The cut-over had already stopped the copy when it failed. " + handOver.howToGoOn();
                 }
@@ -306,7 +283,9 @@ public final class RunningCopy implements AutoCloseable {
     /** @throws SyncException if the copy has ended */
     public void throwFailure() {
         try {
-            keeper.throwFailure();
+            if (!expectsEndOfLease) {
+                keeper.throwFailure();
+            }
             copier.throwFailure();
         } catch (OperatorNeededException e) {
             throw e.forUser();

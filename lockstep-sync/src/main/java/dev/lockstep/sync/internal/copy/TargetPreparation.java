@@ -129,7 +129,7 @@ final class TargetPreparation {
         }
     }
 
-    private static SyncException notPrepared(RetryLaterException why) {
+    static SyncException notPrepared(RetryLaterException why) {
         return new SyncException("The target could not be prepared: " + why.getMessage() + ". Start again", why);
     }
 

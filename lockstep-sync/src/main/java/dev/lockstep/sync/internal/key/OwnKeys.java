@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.key;
 
+import dev.lockstep.sync.Member;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -21,6 +22,7 @@ import java.util.List;
  * {TAG of 0}:load    a load has not finished           UnfinishedLoad
  * {TAG of 0}:doubts  keys to be copied again           DoubtStore
  * {TAG of 0}:owner   whose target it is, and :epoch    Ownership
+ * {TAG of 0}:members the slots of each member          Membership; a member's keys end in :I
  * {TAG}:permit:ID    lets a connection write           Permits, on a node that refuses CLIENT KILL
  * {TAG of 0}:permits which of these there are          Permits
  * {TAG of 0}:order   an order to cut over, and :report OrderKeys
@@ -70,12 +72,25 @@ public record OwnKeys(String name) {
         return checkpoints(0) + ":epoch";
     }
 
-    public String order() {
-        return checkpoints(0) + ":order";
+    public String deal() {
+        return checkpoints(0) + ":members";
     }
 
-    public String report() {
-        return checkpoints(0) + ":report";
+    public String owner(Member member) {
+        return owner() + (member.isOnly() ? "" : ":" + member.index());
+    }
+
+    public String epoch(Member member) {
+        return epoch() + (member.isOnly() ? "" : ":" + member.index());
+    }
+
+    /** The operator's order goes to member 0, or to the only process. */
+    public String order(Member member) {
+        return checkpoints(0) + ":order" + (member.index() == 0 ? "" : ":" + member.index());
+    }
+
+    public String report(Member member) {
+        return checkpoints(0) + ":report" + (member.index() == 0 ? "" : ":" + member.index());
     }
 
     /** One key for the copies of all names. */

@@ -86,7 +86,7 @@ public final class CopyContext {
     }
 
     /** Connects to the node that keeps the target's records, which needs no lease. */
-    TargetNode connectToRecords() throws RetryLaterException, InterruptedException {
+    public TargetNode connectToRecords() throws RetryLaterException, InterruptedException {
         return TargetNodes.open(TargetNodes.owners(target).get(0), this);
     }
 

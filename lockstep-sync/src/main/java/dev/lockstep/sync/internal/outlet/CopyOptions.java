@@ -17,6 +17,7 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What the user has chosen for a copy or a load. The setters of {@code SyncSettings} explain each option. Only {@link #with} changes
@@ -44,6 +45,11 @@ public final class CopyOptions implements Cloneable {
 
     public Set<Loss> losses = Set.of();
     public Member member = Member.ONLY;
+    /** Null unless this process works as a member. */
+    public @Nullable Deal deal;
+    /** The member that this process will be, while it has the whole copy to make a deal; else null. */
+    public @Nullable Member dealsFor;
+
     public Way way = Way.AUTO;
     public PsyncName psync = PsyncName.USUAL;
 
@@ -59,6 +65,14 @@ public final class CopyOptions implements Cloneable {
         } catch (CloneNotSupportedException e) {
             throw new AssertionError(e);
         }
+    }
+
+    /** The options of this member, with its share of the slots. */
+    public CopyOptions under(Deal found) {
+        return with(next -> {
+            next.deal = found;
+            next.selection = selection.inSlots(found.share(member));
+        });
     }
 
     /** @param clock monotonic nanoseconds */

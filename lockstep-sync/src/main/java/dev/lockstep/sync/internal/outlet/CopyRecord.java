@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.outlet;
 
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Reply;
@@ -36,7 +37,10 @@ public record CopyRecord(
     static final String BEGUN = "begun";
     static final String FORMAT = "format";
     /** Format 1 had only the selection beside the source shards. */
-    static final int LATEST = 2;
+    static final int WITHOUT_MEMBERS = 2;
+
+    /** Has the same fields. It keeps out the releases that know no {@link Deal}, which would write beside the members. */
+    static final int WITH_MEMBERS = 3;
 
     public CopyRecord {
         shards = List.copyOf(shards);
@@ -45,6 +49,17 @@ public record CopyRecord(
     /** The keys that a recorded {@link #selection} stands for. */
     public static Selection parseSelection(@Nullable String recorded) {
         return recorded == null ? Selection.ALL : Selection.parse(recorded);
+    }
+
+    /** The same, with only this member's records of shards. */
+    CopyRecord of(Member member) {
+        return new CopyRecord(
+                shards.stream()
+                        .filter(shard -> member.owns(shard.shardNumber()))
+                        .toList(),
+                selection,
+                source,
+                isBegun);
     }
 
     /** Whether the record of some shard has one of these replication ids. */
@@ -91,9 +106,10 @@ public record CopyRecord(
     }
 
     private static int known(int format) {
-        if (format > LATEST) {
-            throw new OperatorNeededException("The target's records of a copy have format " + format
-                    + "; this version knows up to " + LATEST + ". Continue with the newer version that wrote them");
+        if (format > WITH_MEMBERS) {
+            throw new OperatorNeededException(
+                    "The target's records of a copy have format " + format + "; this version knows up to "
+                            + WITH_MEMBERS + ". Continue with the newer version that wrote them");
         }
         return format;
     }

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.outlet;
 
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.ClientLine;
 import dev.lockstep.sync.internal.server.Reply;
@@ -21,7 +22,7 @@ import java.util.function.Consumer;
 public final class Fence {
 
     /* A writer is one TargetNodes, whose connections have a name of their own. Before it reads or writes anything, it shuts out all
-     * writers of its copy that this process does not have open. It kills their connections. On a node that refuses that, every write
+     * writers of its copy that this process does not have open, except those of the other members. It kills their connections. On a node that refuses that, every write
      * needs a permit, and it revokes theirs.
      *
      * A writer gets its name and its permits first, and then checks that its process is still the owner. So either a new owner finds
@@ -50,6 +51,10 @@ public final class Fence {
         this.ownership = ownership;
         this.permits = new Permits(ownership.register().own());
         this.warnings = warnings;
+    }
+
+    Member member() {
+        return ownership.member();
     }
 
     /** For a load, which counts the target's keys and swaps its databases outside of transactions. */
@@ -92,7 +97,7 @@ public final class Fence {
     }
 
     /** Returns the nodes that cannot kill connections. */
-    private List<TargetNode> shutOutFormerWriters(TargetNodes by) throws RetryLaterException, InterruptedException {
+    public List<TargetNode> shutOutFormerWriters(TargetNodes by) throws RetryLaterException, InterruptedException {
         List<TargetNodes> closedBefore = List.copyOf(closed);
         List<TargetNode> primaries = by.all();
         List<CompletableFuture<List<Reply>>> asked = primaries.stream()
@@ -106,7 +111,7 @@ public final class Fence {
             }
         }
         if (!unable.isEmpty()) {
-            permits.revoke(by, name -> !open.contains(name));
+            permits.revoke(by, this::isFormer);
             if (!usesPermits && closedBefore.stream().anyMatch(TargetNodes::mayHaveRequestsInTransit)) {
                 warnOfLateWrites(unable.get(0).connection(), "a connection that was lost");
             }
@@ -134,7 +139,7 @@ public final class Fence {
             String name = client.get("name");
             String id = client.get("id");
             showsNames |= ownName.equals(name);
-            if (name != null && id != null && ownership.isOfThisCopy(name) && !open.contains(name)) {
+            if (name != null && id != null && ownership.isOfThisCopy(name) && isFormer(name)) {
                 kills.add(kill(id));
                 if (!mayKill && !name.contains(NUMBERED)) {
                     warnOfLateWrites(node, "the connection " + name + " of an older release");
@@ -145,6 +150,10 @@ public final class Fence {
             node.askIn(0, kills, error -> !error.isPassing()); // a connection may be gone already
         }
         return mayKill && showsNames;
+    }
+
+    private boolean isFormer(String writer) {
+        return !open.contains(writer) && !ownership.membership().isOfOtherMember(writer);
     }
 
     private void warnOfLateWrites(ServerConnection node, String connection) {

@@ -30,27 +30,40 @@ public final class LeaseKeeper implements AutoCloseable {
         LeaseKeeper keeper = new LeaseKeeper(context);
         try {
             keeper.take();
+            keeper.thread.start();
+            keeper.readRecord();
         } catch (RetryLaterException e) {
             keeper.close();
             throw new OperatorNeededException("The target cannot be taken: " + e.getMessage(), e);
-        } catch (RuntimeException e) {
+        } catch (RuntimeException | InterruptedException e) {
             keeper.close();
             throw e;
         }
-        keeper.thread.start();
         return keeper;
     }
 
     private void take() throws RetryLaterException, InterruptedException {
         ServerConnection node = node();
         context.ownership().acquire(node);
-        byte[] own = node.ask("DUMP", context.own().epoch()).bytes();
+        byte[] own =
+                node.ask("DUMP", context.own().epoch(context.options().member)).bytes();
         if (own == null) {
             throw new RetryLaterException("what was written there is gone again");
         }
         context.setFacts(TargetFacts.ask(node, context.target().isSharded(), own));
         context.ownership().register().forgetIfDropped(node);
-        storedRecord = TargetStore.storedRecord(node, context.own());
+    }
+
+    /** On a connection of its own, since the renewals have begun. */
+    private void readRecord() throws RetryLaterException, InterruptedException {
+        CopyOptions options = context.options();
+        if (options.member.isOnly() && options.dealsFor == null) { // a member may find a deal that it can join
+            context.ownership().membership().endDeal(context);
+        }
+        try (TargetNode records = context.connectToRecords()) {
+            storedRecord = TargetStore.storedRecord(records.connection(), context.own())
+                    .of(options.member);
+        }
     }
 
     private ServerConnection node() throws RetryLaterException, InterruptedException {

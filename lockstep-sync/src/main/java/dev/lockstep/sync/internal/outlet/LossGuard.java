@@ -55,10 +55,15 @@ public final class LossGuard {
         }
         notes.write(Note.SOURCE, DeploymentIdentity.asTyped(source));
         String lost = notes.read(Note.LOST);
-        if (lost != null && (number == ALL_SHARDS || lost.startsWith(number + " "))) {
+        if (lost != null && isOwn(lost)) {
             notes.remove(Note.LOST); // a server that has the data has taken over
         }
         context.noteLive(number);
+    }
+
+    private boolean isOwn(String lost) {
+        int shard = Integer.parseInt(lost.substring(0, lost.indexOf(' ')));
+        return number == ALL_SHARDS ? context.options().member.owns(shard) : shard == number;
     }
 
     /** The run id that a shard's primary had when the copy was last live; null if it never was, or only with an older release. */

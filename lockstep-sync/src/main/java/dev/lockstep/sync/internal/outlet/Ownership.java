@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.outlet;
 
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Reply;
@@ -16,7 +17,8 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets only one process at a time make a copy into a target, by a lease in the target itself. Each named copy has its own.
+ * Lets only one process at a time make a copy into a target, by a lease in the target itself. Each named copy and each
+ * member has its own.
  * Thread-safe.
  *
  * <p>After a crash its successor takes over when the lease ends.
@@ -33,6 +35,7 @@ public final class Ownership {
      * unless a copy that shared the target has come back first. */
 
     private static final String NAME = "lockstep-sync-";
+    private static final String MEMBER = " (member ";
     private static final long LEASE_MILLIS = 10_000;
     private static final long POLL_NANOS = 200_000_000;
 
@@ -41,6 +44,9 @@ public final class Ownership {
     private final CopyOptions options;
     private final OwnKeys own;
     private final CopyRegister register;
+    private final Membership membership;
+    private final String leaseKey;
+    private final String epochKey;
     private volatile long epoch;
     private volatile String serverRunId = "";
     /** Why this process lost the target; null if it has not. */
@@ -52,7 +58,12 @@ public final class Ownership {
         this.register = register;
         this.own = register.own();
         this.run = Long.toHexString(new SecureRandom().nextLong());
-        this.owner = "process " + ProcessHandle.current().pid() + " on " + host() + " (run " + run + ")";
+        this.membership = new Membership(options);
+        this.leaseKey = own.owner(options.member);
+        this.epochKey = own.epoch(options.member);
+        Member member = Objects.requireNonNullElse(options.dealsFor, options.member);
+        this.owner = "process " + ProcessHandle.current().pid() + " on " + host()
+                + (member.isOnly() ? " (run " : MEMBER + member + ", run ") + run + ")";
     }
 
     private static String host() {
@@ -72,9 +83,17 @@ public final class Ownership {
         return register;
     }
 
+    public Membership membership() {
+        return membership;
+    }
+
+    Member member() {
+        return options.member;
+    }
+
     /** How the names of the connections that write begin. */
     String connectionName() {
-        return NAME + (own.isNamed() ? own.name() + ":" : "") + epoch + "-" + run;
+        return NAME + (own.isNamed() ? own.name() + ":" : "") + membership.label() + epoch + "-" + run;
     }
 
     boolean isOfThisCopy(String connection) {
@@ -90,14 +109,17 @@ public final class Ownership {
      */
     void acquire(ServerConnection node) throws RetryLaterException, InterruptedException {
         long left = Long.MAX_VALUE;
-        while (!(node.ask("SET", own.owner(), owner, "NX", "PX", Long.toString(LEASE_MILLIS))
-                instanceof Reply.Status)) {
-            String other = node.ask("GET", own.owner()).string();
-            long now = node.ask("PTTL", own.owner()).number(0);
-            if (now > left || now > LEASE_MILLIS) {
+        while (!(node.ask("SET", leaseKey, owner, "NX", "PX", Long.toString(LEASE_MILLIS)) instanceof Reply.Status)) {
+            String other = node.ask("GET", leaseKey).string();
+            long now = node.ask("PTTL", leaseKey).number(0);
+            // A member that holds the lease of the whole copy only deals, and gives it back.
+            boolean isDealing = options.dealsFor != null && other != null && other.contains(MEMBER);
+            if (!isDealing && (now > left || now > LEASE_MILLIS)) {
                 throw new OperatorNeededException("Another process copies to this target"
-                        + (own.isNamed() ? " under the name '" + own.name() + "'" : "") + ": " + other
-                        + ". Stop that one first");
+                        + (own.isNamed() ? " under the name '" + own.name() + "'" : "")
+                        + (options.member.isOnly() ? "" : " as member " + options.member) + ": " + other
+                        + ". Stop that one first"
+                        + (options.member.isOnly() ? "" : ", or give this one another number"));
             }
             left = now;
             LockSupport.parkNanos(POLL_NANOS);
@@ -105,19 +127,30 @@ public final class Ownership {
                 throw new InterruptedException();
             }
         }
-        epoch = node.ask("INCR", own.epoch()).number(0);
+        epoch = node.ask("INCR", epochKey).number(0);
         serverRunId = runId(node);
+        confirmMembership(node, false);
+    }
+
+    private void confirmMembership(ServerConnection node, boolean leaseWasGone)
+            throws RetryLaterException, InterruptedException {
+        String objection = membership.objection(node, leaseWasGone);
+        if (objection != null) {
+            lost = objection;
+            check();
+        }
     }
 
     /** Renews the lease. Call it every second or two. */
     void renew(ServerConnection node) throws RetryLaterException, InterruptedException {
-        String now = node.ask("GET", own.owner()).string();
+        String now = node.ask("GET", leaseKey).string();
         if (now == null && mayRetake(node)) {
             register.confirm(node, true); // before any other key, so that a sibling recognises the server
-            node.ask("SET", own.owner(), owner, "NX", "PX", Long.toString(LEASE_MILLIS));
-            now = node.ask("GET", own.owner()).string();
+            confirmMembership(node, true);
+            node.ask("SET", leaseKey, owner, "NX", "PX", Long.toString(LEASE_MILLIS));
+            now = node.ask("GET", leaseKey).string();
             if (owner.equals(now)) {
-                node.ask("SET", own.epoch(), Long.toString(epoch), "NX");
+                node.ask("SET", epochKey, Long.toString(epoch), "NX");
             }
         }
         if (!owner.equals(now)) {
@@ -125,7 +158,8 @@ public final class Ownership {
                     + " does, since this one stood still, or was cut off, for longer than its lease";
             check();
         }
-        node.ask("PEXPIRE", own.owner(), Long.toString(LEASE_MILLIS));
+        node.ask("PEXPIRE", leaseKey, Long.toString(LEASE_MILLIS));
+        confirmMembership(node, false);
         register.confirm(node, false);
     }
 
@@ -135,7 +169,7 @@ public final class Ownership {
      * @throws OperatorNeededException if this is another server, with data of its own, or an order has ended the copy
      */
     private boolean mayRetake(ServerConnection node) throws RetryLaterException, InterruptedException {
-        String latest = node.ask("GET", own.epoch()).string();
+        String latest = node.ask("GET", epochKey).string();
         if (latest != null) {
             return latest.equals(Long.toString(epoch));
         }
@@ -146,7 +180,7 @@ public final class Ownership {
         }
         boolean empty = node.keyspace().isEmpty();
         String now = runId(node);
-        if (!empty && !now.equals(serverRunId) && !register.findsSibling(node)) {
+        if (!empty && !now.equals(serverRunId) && !register.findsSibling(node) && !membership.findsDeal(node)) {
             lost = node + " does not know of this copy, and holds other data; expected the server that was copied"
                     + " to so far. If it is to be overwritten, start again";
             check();
@@ -171,16 +205,17 @@ public final class Ownership {
     /** The commands that restore the lease and the epoch, for the transaction that flushes the target. */
     public List<CommandWords> claim() {
         return List.of(
-                CommandWords.of("SET", own.owner(), owner, "PX", Long.toString(LEASE_MILLIS)),
-                CommandWords.of("SET", own.epoch(), Long.toString(epoch)));
+                CommandWords.of("SET", leaseKey, owner, "PX", Long.toString(LEASE_MILLIS)),
+                CommandWords.of("SET", epochKey, Long.toString(epoch)));
     }
 
     /** Deletes the lease, so that a successor need not wait. A first owner that has begun no copy leaves no key behind. */
     void release(ServerConnection node) throws RetryLaterException, InterruptedException {
-        if (owner.equals(node.ask("GET", own.owner()).string())) {
+        if (owner.equals(node.ask("GET", leaseKey).string())) {
             boolean unused = epoch == 1
+                    && options.member.isOnly()
                     && node.ask("HGET", own.records(), CopyRecord.SELECTION).bytes() == null;
-            node.ask(unused ? CommandWords.of("DEL", own.owner(), own.epoch()) : CommandWords.of("DEL", own.owner()));
+            node.ask(unused ? CommandWords.of("DEL", leaseKey, epochKey) : CommandWords.of("DEL", leaseKey));
         }
     }
 }

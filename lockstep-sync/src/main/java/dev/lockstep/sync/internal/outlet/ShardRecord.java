@@ -129,10 +129,7 @@ public record ShardRecord(
                     Long.parseLong(field(fields, "mark")),
                     Integer.parseInt(field(fields, "mends")),
                     field(fields, "snapshot"),
-                    Stream.of(field(fields, "slots").split(",", -1))
-                            .filter(range -> !range.isEmpty())
-                            .map(ShardRecord::range)
-                            .toList());
+                    ranges(field(fields, "slots")));
         } catch (IllegalArgumentException e) {
             throw new OperatorNeededException(
                     "The target's record of source shard " + shardNumber + " says \"" + text
@@ -151,6 +148,18 @@ public record ShardRecord(
         return value;
     }
 
+    /** The opposite of {@link #text}. */
+    static List<SlotRange> ranges(String text) {
+        return Stream.of(text.split(",", -1))
+                .filter(range -> !range.isEmpty())
+                .map(ShardRecord::range)
+                .toList();
+    }
+
+    static String text(List<SlotRange> slots) {
+        return slots.stream().map(range -> range.first() + "-" + range.last()).collect(Collectors.joining(","));
+    }
+
     private static SlotRange range(String text) {
         int dash = text.indexOf('-');
         return new SlotRange(Integer.parseInt(text.substring(0, dash)), Integer.parseInt(text.substring(dash + 1)));
@@ -162,8 +171,6 @@ public record ShardRecord(
                 + " offset=" + offset + " database=" + database + " mark=" + copiedTo + " mends=" + repairs
                 + " snapshot="
                 + snapshot + " slots="
-                + slots.stream()
-                        .map(range -> range.first() + "-" + range.last())
-                        .collect(Collectors.joining(","));
+                + text(slots);
     }
 }

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.outlet;
 
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.OwnKeys;
@@ -240,6 +241,10 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
 
     public OwnKeys own() {
         return selection.own();
+    }
+
+    Member member() {
+        return fence.member();
     }
 
     Selection selection() {

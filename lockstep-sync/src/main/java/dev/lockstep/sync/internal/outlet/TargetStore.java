@@ -39,11 +39,12 @@ public final class TargetStore {
         return text == null ? null : ShardRecord.parse(shardNumber, text, own());
     }
 
+    /** A member gets only its own records of shards. */
     public CopyRecord storedRecord() throws RetryLaterException, InterruptedException {
-        return storedRecord(records, own());
+        return storedRecord(records, own()).of(primaries.member());
     }
 
-    static CopyRecord storedRecord(ServerConnection records, OwnKeys own)
+    public static CopyRecord storedRecord(ServerConnection records, OwnKeys own)
             throws RetryLaterException, InterruptedException {
         return CopyRecord.of(records.ask("HGETALL", own.records()), own);
     }
@@ -58,7 +59,7 @@ public final class TargetStore {
                 CopyRecord.SOURCE,
                 source.toString(),
                 CopyRecord.FORMAT,
-                Integer.toString(CopyRecord.LATEST));
+                Integer.toString(primaries.member().isOnly() ? CopyRecord.WITHOUT_MEMBERS : CopyRecord.WITH_MEMBERS));
     }
 
     /** Deletes the records, which makes the copy's other keys meaningless. */
@@ -70,7 +71,7 @@ public final class TargetStore {
         records.ask("HDEL", own().records(), Integer.toString(shardNumber));
     }
 
-    /** Deletes the records of all shards, so that each gets a new full copy. The copied data stays. */
+    /** Deletes the records of all shards of this process, so that each gets a new full copy. The copied data stays. */
     public void forgetAll() throws RetryLaterException, InterruptedException {
         List<String> words = new ArrayList<>(List.of("HDEL", own().records()));
         storedRecord().shards().forEach(record -> words.add(Integer.toString(record.shardNumber())));

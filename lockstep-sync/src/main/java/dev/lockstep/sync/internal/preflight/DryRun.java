@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
+import dev.lockstep.sync.internal.outlet.Membership;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.Reply;
@@ -17,6 +18,7 @@ import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.source.PsyncOffer;
 import dev.lockstep.sync.internal.source.SourceChecks;
+import dev.lockstep.sync.internal.trouble.ErrorReplyException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
@@ -91,11 +93,13 @@ public final class DryRun {
         List<ServerFacts> targets = new ArrayList<>();
         DeploymentFacts.StoredCopy storedCopy = DeploymentFacts.StoredCopy.NOTHING;
         String owner = null;
+        List<Finding> besideMembers = List.of();
         boolean lost = false;
         for (NodeAddress node : target.primaries()) {
             try (ServerConnection probe = target.probe(node)) {
                 if (targets.isEmpty()) {
-                    owner = probe.askOrError("GET", own().owner()).string();
+                    owner = probe.askOrError("GET", own().owner(options.member)).string();
+                    besideMembers = besideMembers(probe, sourceSide.isSourceOf(targetSide.storedRecord()));
                     storedCopy = storedCopy(probe, storedRecord);
                     lost = KnownDeployment.hasLossNote(probe, own());
                 }
@@ -135,6 +139,7 @@ public final class DryRun {
                             lost)
                     .ifPresent(findings::add);
         }
+        findings.addAll(besideMembers);
         findings.addAll(start.cutOverMarks());
         findings.addAll(sourceSide.besideOthers(targetSide, options.selection));
         // The keys of a shared target may all belong to other copies.
@@ -159,6 +164,16 @@ public final class DryRun {
         findings.addAll(ValueSurvey.run(options, source, target));
         findings.addAll(way.isKeywise() ? List.of() : spool(sources));
         return findings;
+    }
+
+    private List<Finding> besideMembers(ServerConnection records, boolean isSameSource)
+            throws RetryLaterException, InterruptedException {
+        try {
+            String obstacle = Membership.obstacle(records, options, isSameSource);
+            return obstacle == null ? List.of() : List.of(new Finding(Weight.FAILS, obstacle, ""));
+        } catch (ErrorReplyException e) {
+            return List.of(Finding.unchecked("Whether members copy to the target is not known: " + e.getMessage(), ""));
+        }
     }
 
     private List<CommandWords> neededAtSource(CopyWay way, PsyncOffer offer, ServerConnection probe)

@@ -84,8 +84,10 @@ final class Custody {
         return holders[slot];
     }
 
+    /** None for a shard that has just left. */
     synchronized BitSet slots(int shardNumber) {
-        return (BitSet) stateOf(shardNumber).slots.clone();
+        ShardState state = states.get(shardNumber);
+        return state == null ? new BitSet() : (BitSet) state.slots.clone();
     }
 
     synchronized String shard(int shardNumber) {

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.psync;
 
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copier.CopyEvents;
@@ -40,6 +41,9 @@ public final class PsyncCopier implements SourceCopier {
     private volatile CheckBarrier barrier = new CheckBarrier();
     private volatile long formerSetbacks;
 
+    /** No later shard gets a number up to this one, so none finds the record or the notes of another. */
+    private volatile int lastNumber;
+
     public PsyncCopier(ServerAccess source, CopyContext context, CopyEvents events) {
         this.source = source;
         this.context = context;
@@ -52,7 +56,8 @@ public final class PsyncCopier implements SourceCopier {
 
     /** Starts the copies of all shards from the target's records. */
     public void start(List<ShardRecord> records) {
-        ShardNumbers numbers = ShardNumbers.of(source.shards(), records);
+        lastNumber = records.stream().mapToInt(ShardRecord::shardNumber).max().orElse(0);
+        ShardNumbers numbers = ShardNumbers.of(shards(), records, member());
         String unknown = numbers.unknown();
         if (unknown == null) {
             begin(numbers);
@@ -67,16 +72,35 @@ public final class PsyncCopier implements SourceCopier {
         }
     }
 
+    private Member member() {
+        return context.options().member;
+    }
+
+    /** The source's shards, each with those of its slots that this process copies. */
+    List<Shard> shards() {
+        return member().isOnly()
+                ? source.shards()
+                : Shares.within(context.selection().slots(), source.shards());
+    }
+
     /** Removes all spools, and starts a full copy of each shard. No shard's copy may be running. */
     void restartAll() {
+        removeSpool(spools);
+        begin(ShardNumbers.fresh(shards(), member()));
+    }
+
+    private static void removeSpool(Path folder) {
         try {
-            if (Files.isDirectory(spools)) {
-                Spool.remove(spools);
+            if (Files.isDirectory(folder)) {
+                Spool.remove(folder);
             }
         } catch (IOException e) {
-            throw new SyncException("The spools in " + spools + " cannot be removed: " + e, e);
+            throw new SyncException("The spool in " + folder + " cannot be removed: " + e, e);
         }
-        begin(ShardNumbers.fresh(source.shards()));
+    }
+
+    private Path spoolOf(int number) {
+        return spools.resolve("shard-" + number);
     }
 
     private void begin(ShardNumbers numbers) {
@@ -100,14 +124,16 @@ public final class PsyncCopier implements SourceCopier {
 
     /** Starts the copy of a shard that has joined the source. */
     void join(Shard shard) {
-        int number = all.stream().mapToInt(ShardCopy::number).max().orElse(0) + 1;
+        int number = ShardNumbers.after(lastNumber, member());
+        removeSpool(spoolOf(number)); // an earlier run may have given the number to another shard
         custody.enter(number, shard.name(), new BitSet());
         context.memory().shareAmong(all.size() + 1);
         begin(number, shard);
     }
 
     private void begin(int number, Shard shard) {
-        Spool spool = Spool.open(spools.resolve("shard-" + number), SpoolLimits.of(context.options().spoolBytes));
+        lastNumber = Math.max(lastNumber, number);
+        Spool spool = Spool.open(spoolOf(number), SpoolLimits.of(context.options().spoolBytes));
         ShardArrival arrival = new ShardArrival(spool, listener -> psync.of(shard.name(), spool, listener));
         ShardCopy copy = new ShardCopy(
                 number, shard.name(), source, arrival, context, events, barrier, source.isSharded() ? custody : null);
@@ -126,18 +152,25 @@ public final class PsyncCopier implements SourceCopier {
         return custody.lostOrder();
     }
 
-    /** The copies of shards that have given away all their slots and left the source. */
-    List<ShardCopy> gone() {
+    /** The copies whose streams cover no slot. */
+    List<ShardCopy> withoutSlots() {
         return all.stream()
-                .filter(copy -> source.shard(copy.shard()) == null
-                        && custody.slots(copy.number()).isEmpty())
+                .filter(copy -> custody.slots(copy.number()).isEmpty())
                 .toList();
+    }
+
+    /** Whether a copy reaches this offset within a short wait, and its stream still covers no slot. */
+    boolean hasNothingLeft(ShardCopy copy, long offset, long nanos) throws InterruptedException {
+        return custody.await(Map.of(copy.number(), offset), context::now, nanos)
+                && custody.slots(copy.number()).isEmpty();
     }
 
     /** Removes a copy that has stopped. */
     void remove(ShardCopy copy) {
         copy.release();
+        formerSetbacks += copy.setbacks();
         all.remove(copy);
+        removeSpool(spoolOf(copy.number()));
         custody.leave(copy.number());
         barrier.leave(copy.number());
     }
@@ -159,8 +192,8 @@ public final class PsyncCopier implements SourceCopier {
     public List<SyncProgress.Lane> progress() {
         List<SyncProgress.Lane> progress =
                 new ArrayList<>(all.stream().map(ShardCopy::progress).toList());
-        for (Shard shard : source.shardsWithSlots()) {
-            if (!has(shard)) { // it is about to be copied
+        for (Shard shard : shards()) {
+            if (!shard.slots().isEmpty() && !has(shard)) { // it is about to be copied
                 progress.add(new ShardProgress(shard.name(), context::now, events).now());
             }
         }

@@ -127,7 +127,11 @@ final class ShardCopy extends CopyThread {
     }
 
     private SourceNodes newNodes() {
-        return new SourceNodes(access, ServerAccess.READER, context.timeout());
+        return new SourceNodes(
+                access,
+                ServerAccess.READER,
+                context.timeout(),
+                context.selection().share());
     }
 
     SyncProgress.Lane progress() {

@@ -123,7 +123,7 @@ final class ShardFullCopy implements AutoCloseable {
         if (former != null) {
             former.close();
         }
-        if (!context.own().isNamed()) {
+        if (!context.own().isNamed() && context.options().member.isOnly()) { // others may have brought a library
             context.libraries()
                     .copied(
                             session.shardNumber(),

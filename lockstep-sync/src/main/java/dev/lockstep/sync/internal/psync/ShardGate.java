@@ -58,7 +58,7 @@ final class ShardGate implements SlotTakeover.Copy, SlotImports.Copy {
 
     @Override
     public void takeOver(BitSet slots) throws RetryLaterException, InterruptedException {
-        takeover.takeImported(slots);
+        takeover.takeImported(session.context().selection().inSlots(slots).slots());
     }
 
     @Override

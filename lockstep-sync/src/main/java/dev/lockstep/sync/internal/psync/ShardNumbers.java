@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.psync;
 
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.topology.Shard;
@@ -30,18 +31,28 @@ record ShardNumbers(
         @Nullable String unknown) {
 
     /** Numbers the shards as if the target had no records. */
-    static ShardNumbers fresh(List<Shard> shards) {
-        return fresh(shards, null);
+    static ShardNumbers fresh(List<Shard> shards, Member member) {
+        return fresh(shards, member, null);
     }
 
-    private static ShardNumbers fresh(List<Shard> shards, @Nullable String why) {
+    /** The least number above this one that the member may give to a shard. */
+    static int after(int number, Member member) {
+        int next = number + 1;
+        while (!member.owns(next)) {
+            next++;
+        }
+        return next;
+    }
+
+    private static ShardNumbers fresh(List<Shard> shards, Member member, @Nullable String why) {
+        int number = 0;
         Map<Integer, Shard> numbered = new TreeMap<>();
         Map<Integer, BitSet> slots = new HashMap<>();
         for (Shard shard : shards) {
             if (shard.slots().isEmpty()) {
                 continue; // it has nothing yet
             }
-            int number = numbered.size() + 1;
+            number = after(number, member);
             numbered.put(number, shard);
             slots.put(number, SlotRange.toSet(shard.slots()));
         }
@@ -52,9 +63,9 @@ record ShardNumbers(
      * Recognises each shard by the history of its stream, else by its slots. A shard without a record is new, and has no slots as
      * far as the streams have been applied. A recorded shard that is gone may have had writes that never arrived.
      */
-    static ShardNumbers of(List<Shard> shards, List<ShardRecord> records) {
+    static ShardNumbers of(List<Shard> shards, List<ShardRecord> records, Member member) {
         if (records.isEmpty()) {
-            return fresh(shards);
+            return fresh(shards, member);
         }
         Map<ShardRecord, Shard> matched = new LinkedHashMap<>();
         for (ShardRecord record : records) {
@@ -71,21 +82,28 @@ record ShardNumbers(
         }
         for (ShardRecord record : records) {
             if (!matched.containsKey(record) && !record.slots().isEmpty()) {
-                return fresh(shards, "the source has forgotten the shard that had the slots " + text(record.slots()));
+                return fresh(
+                        shards,
+                        member,
+                        "the source has forgotten the shard that had the slots " + text(record.slots()));
             }
         }
         Map<Integer, Shard> numbered = new TreeMap<>();
         matched.forEach((record, shard) -> numbered.put(record.shardNumber(), shard));
-        int next = 1;
+        int next = after(0, member);
         for (Shard shard : shards) {
             if (!matched.containsValue(shard) && !shard.slots().isEmpty()) {
-                while (numbered.containsKey(next)) {
-                    next++;
+                while (numbered.containsKey(next) || isRecorded(next, records)) {
+                    next = after(next, member);
                 }
                 numbered.put(next, shard);
             }
         }
-        return assignSlots(shards, numbered, matched.keySet());
+        return assignSlots(shards, numbered, matched.keySet(), member);
+    }
+
+    private static boolean isRecorded(int number, List<ShardRecord> records) {
+        return records.stream().anyMatch(record -> record.shardNumber() == number);
     }
 
     /** How many slots a shard and a record have in common. */
@@ -115,7 +133,7 @@ record ShardNumbers(
      * record lists it too for a while. If two records list a slot, its present owner must be one of them.
      */
     private static ShardNumbers assignSlots(
-            List<Shard> shards, Map<Integer, Shard> numbered, Set<ShardRecord> records) {
+            List<Shard> shards, Map<Integer, Shard> numbered, Set<ShardRecord> records, Member member) {
         Map<Integer, BitSet> slots = new HashMap<>();
         numbered.keySet().forEach(number -> slots.put(number, new BitSet()));
         for (int slot = 0; slot < KeySlot.COUNT; slot++) {
@@ -127,7 +145,7 @@ record ShardNumbers(
             }
             Integer owner = owner(numbered, slot);
             if (claims.size() > 1 && (owner == null || !claims.contains(owner))) {
-                return fresh(shards, "slot " + slot + " moved between shards while sync was not watching");
+                return fresh(shards, member, "slot " + slot + " moved between shards while sync was not watching");
             }
             Integer holder = claims.size() == 1 ? claims.get(0) : owner;
             if (holder != null) {

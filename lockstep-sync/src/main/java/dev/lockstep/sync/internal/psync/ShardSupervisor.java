@@ -29,6 +29,7 @@ final class ShardSupervisor {
     private final PsyncCopier copier;
     private final ServerAccess source;
     private final CopyContext context;
+    private final SourceNodes nodes;
     private final Thread thread;
     private volatile @Nullable RuntimeException failure;
 
@@ -36,6 +37,11 @@ final class ShardSupervisor {
         this.source = source;
         this.copier = copier;
         this.context = context;
+        this.nodes = new SourceNodes(
+                source,
+                ServerAccess.READER,
+                context.timeout(),
+                context.selection().share());
         this.thread = new Thread(this::watch, "lockstep-source-watch");
         thread.setDaemon(true);
     }
@@ -45,7 +51,7 @@ final class ShardSupervisor {
     }
 
     private void watch() {
-        try {
+        try (nodes) {
             while (true) {
                 Thread.sleep(POLL_MILLIS);
                 String lost = copier.lostOrder();
@@ -65,25 +71,52 @@ final class ShardSupervisor {
 
     /** Starts a copy for each new shard that owns or imports slots. One without any may be about to become a replica. */
     private void joinNew() throws InterruptedException {
-        for (Shard shard : source.shards()) {
-            if (!copier.has(shard) && (!shard.slots().isEmpty() || hasOpenSlots(shard))) {
+        List<Shard> shards = copier.shards();
+        if (shards.stream().allMatch(copier::has)) {
+            return;
+        }
+        // A member follows few of the shards, and asks the others only while one of its slots is leaving.
+        boolean mayBeImporting = context.options().member.isOnly();
+        for (Shard shard : shards) {
+            mayBeImporting = mayBeImporting || (!shard.slots().isEmpty() && hasOpenSlots(shard));
+        }
+        for (Shard shard : shards) {
+            if (!copier.has(shard) && (!shard.slots().isEmpty() || (mayBeImporting && hasOpenSlots(shard)))) {
                 copier.join(shard);
             }
         }
     }
 
     private boolean hasOpenSlots(Shard shard) throws InterruptedException {
-        try (SourceNodes nodes = new SourceNodes(source, ServerAccess.READER, context.timeout())) {
-            return !nodes.view(shard.name()).slots().isAtRest();
+        SourceNodes.SlotsAtPosition view = view(shard.name());
+        return view != null && !view.slots().isAtRest();
+    }
+
+    /** Null if the shard cannot be asked. */
+    private SourceNodes.@Nullable SlotsAtPosition view(String shard) throws InterruptedException {
+        try {
+            return nodes.view(shard);
         } catch (RetryLaterException | SlotsMovedException e) {
-            LOG.debug("Source shard {} cannot be asked: {}", shard.name(), e.getMessage());
-            return false;
+            LOG.debug("Source shard {} cannot be asked: {}", shard, e.getMessage());
+            nodes.close();
+            return null;
         }
     }
 
-    /** Removes the copies of shards that gave away all their slots and left. */
+    /** Whether a shard has none of a member's slots any more, and the target holds all that it has done to them. */
+    private boolean isOfOtherMembers(ShardCopy copy) throws InterruptedException {
+        SourceNodes.SlotsAtPosition view = context.options().member.isOnly() ? null : view(copy.shard());
+        return view != null
+                && view.slots().taken().isEmpty()
+                && copier.hasNothingLeft(copy, view.position().offset(), TimeUnit.MILLISECONDS.toNanos(POLL_MILLIS));
+    }
+
+    /** Removes the copies of shards that gave away all their slots and left, or that have only the slots of other members. */
     private void retire() throws InterruptedException {
-        for (ShardCopy copy : copier.gone()) {
+        for (ShardCopy copy : copier.withoutSlots()) {
+            if (source.shard(copy.shard()) != null && !isOfOtherMembers(copy)) {
+                continue;
+            }
             try (TargetNodes primaries = context.connect()) {
                 copy.stopNow();
                 new TargetStore(primaries).forget(copy.number());
@@ -117,10 +150,12 @@ final class ShardSupervisor {
 
     /** Whether no slot has moved for a while, and each primary agrees with the topology. */
     private boolean slotsAreStable() throws InterruptedException {
-        try (SourceNodes nodes = new SourceNodes(source, ServerAccess.READER, context.timeout())) {
+        try {
             for (long since = context.now(); context.now() - since < STABLE_NANOS; Thread.sleep(POLL_MILLIS)) {
-                List<Shard> shards = source.shards();
-                for (Shard shard : shards) {
+                for (Shard shard : copier.shards()) {
+                    if (shard.slots().isEmpty() && !context.options().member.isOnly()) {
+                        continue;
+                    }
                     SlotView view = nodes.view(shard.name()).slots();
                     if (!view.isAtRest()
                             || !view.owned().equals(SlotRange.toSet(shard.slots()))
@@ -134,6 +169,7 @@ final class ShardSupervisor {
             return true;
         } catch (RetryLaterException | SlotsMovedException e) {
             copier.hindered(String.valueOf(e.getMessage()));
+            nodes.close();
             return false;
         }
     }

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -19,6 +20,7 @@ final class SlotGate {
 
     private final int shardNumber;
     private final Custody custody;
+    private final Selection selection;
     private final SourceNodes nodes;
     private final LongSupplier clock;
     private final SlotTakeover takeover;
@@ -30,6 +32,7 @@ final class SlotGate {
     SlotGate(CopySession session, Custody custody, SourceNodes nodes, SlotTakeover takeover, SlotImports imports) {
         this.shardNumber = session.shardNumber();
         this.custody = custody;
+        this.selection = session.context().selection();
         this.nodes = nodes;
         this.clock = session.context()::now;
         this.takeover = takeover;
@@ -41,7 +44,7 @@ final class SlotGate {
         return imports;
     }
 
-    /** Whether a unit touches only slots that the shard's stream covers. */
+    /** Whether a unit touches only slots that the shard's stream covers, or that other members copy. */
     boolean isOwn(Unit unit) {
         for (int i = 0; i < unit.count(); i++) {
             ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
@@ -57,7 +60,8 @@ final class SlotGate {
             return false;
         }
         for (int key : command.keys().ifAny(words)) {
-            if (custody.holder(words.slot(key)) != shardNumber) {
+            int slot = words.slot(key);
+            if (custody.holder(slot) != shardNumber && selection.hasSourceSlot(slot)) {
                 return false;
             }
         }
@@ -101,6 +105,7 @@ final class SlotGate {
                 slots.add(words.slot(key));
             }
         }
+        slots.removeIf(slot -> !selection.hasSourceSlot(slot));
         MovedSlotDecision removal = removes && slots.stream().allMatch(slot -> custody.hasGiven(shardNumber, slot))
                 ? MovedSlotDecision.ofRemoval(takeover.mine(), slots, unit.to(), custody.givenAt(shardNumber))
                 : null;

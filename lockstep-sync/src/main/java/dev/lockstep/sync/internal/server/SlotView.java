@@ -56,6 +56,19 @@ public record SlotView(
         }
     }
 
+    /** The same view, as if this primary had only those of its slots that are among these. */
+    public SlotView within(BitSet share) {
+        BitSet both = (BitSet) owned.clone();
+        both.and(share);
+        return new SlotView(id, both, within(share, leaving), within(share, arriving), others);
+    }
+
+    private static Map<Integer, String> within(BitSet share, Map<Integer, String> moves) {
+        Map<Integer, String> kept = new HashMap<>(moves);
+        kept.keySet().removeIf(slot -> !share.get(slot));
+        return kept;
+    }
+
     public boolean isPrimary() {
         return !id.isEmpty();
     }

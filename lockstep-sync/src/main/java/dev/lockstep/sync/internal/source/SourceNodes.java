@@ -18,10 +18,12 @@ import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.internal.ServerVersion;
 import java.time.Duration;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** Sends questions to the primaries of a source. Connects on first use, even after {@link #close}. Confined to one thread. */
 public final class SourceNodes implements AutoCloseable {
@@ -34,10 +36,17 @@ public final class SourceNodes implements AutoCloseable {
     private final ServerAccess source;
     private final String connectionName;
     private final Duration timeout;
+    private final @Nullable BitSet share;
     private final Map<NodeAddress, ServerConnection> connected = new HashMap<>();
 
     /** @param timeout for a connection, and for each reply */
     public SourceNodes(ServerAccess source, String connectionName, Duration timeout) {
+        this(source, connectionName, timeout, null);
+    }
+
+    /** @param share the only slots that a {@link #view} shows; null for all */
+    public SourceNodes(ServerAccess source, String connectionName, Duration timeout, @Nullable BitSet share) {
+        this.share = share;
         this.source = source;
         this.connectionName = connectionName;
         this.timeout = timeout;
@@ -66,7 +75,7 @@ public final class SourceNodes implements AutoCloseable {
             if (!slots.isPrimary() || position == null) {
                 throw new RetryLaterException("source shard " + shard + " changes its primary");
             }
-            return new SlotsAtPosition(slots, position);
+            return new SlotsAtPosition(share == null ? slots : slots.within(share), position);
         } catch (IllegalArgumentException e) {
             throw new OperatorNeededException(
                     "Source shard " + shard + " says what cannot be read: " + e.getMessage(), e);

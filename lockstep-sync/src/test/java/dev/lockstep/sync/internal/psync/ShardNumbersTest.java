@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.psync;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
@@ -37,7 +38,8 @@ class ShardNumbersTest {
 
     @Test
     void withoutRecordsEachHasItsSlots() {
-        ShardNumbers numbers = ShardNumbers.of(List.of(shard("a", slots(0, 9)), shard("b", slots(10, 19))), List.of());
+        ShardNumbers numbers =
+                ShardNumbers.of(List.of(shard("a", slots(0, 9)), shard("b", slots(10, 19))), List.of(), Member.ONLY);
         assertThat(numbers.unknown()).isNull();
         assertThat(numbers.shards()).containsOnlyKeys(1, 2);
         assertThat(SlotRange.of(numbers.slots().get(2))).containsExactly(slots(10, 19));
@@ -47,7 +49,8 @@ class ShardNumbersTest {
     void aShardKeepsItsNumberByItsSlotsThoughSomeHaveGone() {
         ShardNumbers numbers = ShardNumbers.of(
                 List.of(shard("a", slots(0, 3)), shard("b", slots(4, 19))),
-                List.of(record(2, OLD, slots(0, 9)), record(5, OLD, slots(10, 19))));
+                List.of(record(2, OLD, slots(0, 9)), record(5, OLD, slots(10, 19))),
+                Member.ONLY);
         assertThat(numbers.unknown()).isNull();
         assertThat(numbers.shards().get(2).name()).isEqualTo("a");
         assertThat(numbers.shards().get(5).name()).isEqualTo("b");
@@ -60,11 +63,13 @@ class ShardNumbersTest {
     void theHistoryOfItsStreamCountsMoreThanItsSlots() {
         ShardNumbers numbers = ShardNumbers.of(
                 List.of(withHistory("a", NEW, OLD, slots(10, 19)), shard("b", slots(0, 9))),
-                List.of(record(1, OLD, slots(0, 9)), record(2, "c".repeat(40), slots(10, 19))));
+                List.of(record(1, OLD, slots(0, 9)), record(2, "c".repeat(40), slots(10, 19))),
+                Member.ONLY);
         assertThat(numbers.unknown()).as("shard b has nothing in common with 2").contains("10-19");
         numbers = ShardNumbers.of(
                 List.of(withHistory("a", NEW, OLD, slots(10, 19)), shard("b", slots(0, 9))),
-                List.of(record(1, OLD, slots(0, 9))));
+                List.of(record(1, OLD, slots(0, 9))),
+                Member.ONLY);
         assertThat(numbers.shards().get(1).name()).isEqualTo("a");
     }
 
@@ -72,7 +77,8 @@ class ShardNumbersTest {
     void aShardThatHasComeHasNoSlotsYet() {
         ShardNumbers numbers = ShardNumbers.of(
                 List.of(shard("new", slots(4, 9)), withHistory("a", OLD, NEW, slots(0, 3))),
-                List.of(record(1, OLD, slots(0, 9))));
+                List.of(record(1, OLD, slots(0, 9))),
+                Member.ONLY);
         assertThat(numbers.unknown()).isNull();
         assertThat(numbers.shards().get(2).name()).isEqualTo("new");
         assertThat(numbers.slots().get(2).isEmpty()).isTrue();
@@ -82,11 +88,13 @@ class ShardNumbersTest {
     @Test
     void aShardThatIsGoneMayHaveDoneWhatNobodyHeardOf() {
         ShardNumbers numbers = ShardNumbers.of(
-                List.of(shard("a", slots(0, 19))), List.of(record(1, OLD, slots(0, 9)), record(2, OLD, slots(10, 19))));
+                List.of(shard("a", slots(0, 19))),
+                List.of(record(1, OLD, slots(0, 9)), record(2, OLD, slots(10, 19))),
+                Member.ONLY);
         assertThat(numbers.unknown()).contains("the source has forgotten the shard");
         assertThat(numbers.shards()).containsOnlyKeys(1);
         ShardNumbers without = ShardNumbers.of(
-                List.of(shard("a", slots(0, 19))), List.of(record(1, OLD, slots(0, 19)), record(2, OLD)));
+                List.of(shard("a", slots(0, 19))), List.of(record(1, OLD, slots(0, 19)), record(2, OLD)), Member.ONLY);
         assertThat(without.unknown()).as("all of it had been taken over").isNull();
         assertThat(without.shards()).containsOnlyKeys(1);
     }
@@ -94,11 +102,14 @@ class ShardNumbersTest {
     @Test
     void ofTwoThatClaimASlotTheOneThatHasItIsRight() {
         List<ShardRecord> both = List.of(record(1, OLD, slots(0, 9)), record(2, NEW, slots(9, 19)));
-        ShardNumbers numbers = ShardNumbers.of(List.of(shard("a", slots(0, 8)), shard("b", slots(9, 19))), both);
+        ShardNumbers numbers =
+                ShardNumbers.of(List.of(shard("a", slots(0, 8)), shard("b", slots(9, 19))), both, Member.ONLY);
         assertThat(numbers.slots().get(1).get(9)).isFalse();
         assertThat(numbers.slots().get(2).get(9)).isTrue();
         ShardNumbers gone = ShardNumbers.of(
-                List.of(shard("a", slots(0, 8)), shard("b", slots(10, 19)), shard("c", slots(9, 9))), both);
+                List.of(shard("a", slots(0, 8)), shard("b", slots(10, 19)), shard("c", slots(9, 9))),
+                both,
+                Member.ONLY);
         assertThat(gone.unknown()).contains("slot 9");
     }
 }
