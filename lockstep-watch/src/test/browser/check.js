@@ -235,7 +235,7 @@ async function behindAProxyWithAToken() {
 /** The addresses answer as members do. One goes silent, and then another has its number. */
 async function membersAreOneCopy() {
     const states = [0, 1, 2].map(index => ({ schemaVersion: 1, from: 'redis-cluster://here', to: 'redis-cluster://there', phase: 'live',
-        commandsPerSecond: 1000, lagBytes: 100, lagMillis: 300 * index, member: { index, count: 3 } }));
+        commandsPerSecond: 1000, lagBytes: 100, lagMillis: 300 * index, member: `${index}/3` }));
     const addresses = await Promise.all(states.map((_, i) =>
         serve((_, response) => (states[i] ? response.end(JSON.stringify(states[i])) : response.writeHead(503).end()))));
     const { page, stop } = await startWatch('members', ...addresses.flatMap(address => ['--copy', `large=http://${address}`]));

@@ -1,7 +1,6 @@
 package dev.lockstep.watch;
 
 import dev.lockstep.watch.CopyState.Comparison;
-import dev.lockstep.watch.CopyState.Member;
 import dev.lockstep.watch.WatchState.MemberView;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -28,11 +27,11 @@ final class CopyMembers {
             String url, @Nullable CopyState state, @Nullable String silence) {
 
         @Nullable
-        Member member() {
+        String member() {
             return state == null ? null : state.member();
         }
 
-        private MemberView as(@Nullable Member member, String status) {
+        private MemberView as(@Nullable String member, String status) {
             return new MemberView(member, url, status, silence, state);
         }
     }
@@ -48,7 +47,7 @@ final class CopyMembers {
                 answers.stream().filter(each -> each.silence() == null).toList();
         List<Answer> silent =
                 answers.stream().filter(each -> each.silence() != null).toList();
-        Map<Member, List<Answer>> places = places(present.isEmpty() ? silent : present);
+        Map<String, List<Answer>> places = places(present.isEmpty() ? silent : present);
         List<MemberView> others = new ArrayList<>();
         for (Answer answer : present) {
             List<Answer> place = places.get(answer.member());
@@ -83,21 +82,21 @@ final class CopyMembers {
     }
 
     /** An empty place for each member. If the answers differ in the number of members, the most frequent one counts. */
-    private static Map<Member, List<Answer>> places(List<Answer> answers) {
+    private static Map<String, List<Answer>> places(List<Answer> answers) {
         Map<Integer, Integer> votes = new LinkedHashMap<>();
         for (Answer answer : answers) {
-            Member member = answer.member();
+            String member = answer.member();
             if (member != null) {
-                votes.merge(member.count(), 1, Integer::sum);
+                votes.merge(Integer.valueOf(member.substring(member.indexOf('/') + 1)), 1, Integer::sum);
             }
         }
         int count = votes.entrySet().stream()
                 .max(Map.Entry.comparingByValue())
                 .map(Map.Entry::getKey)
                 .orElse(0);
-        Map<Member, List<Answer>> places = new LinkedHashMap<>();
+        Map<String, List<Answer>> places = new LinkedHashMap<>();
         for (int index = 0; index < count; index++) {
-            places.put(new Member(index, count), new ArrayList<>());
+            places.put(index + "/" + count, new ArrayList<>());
         }
         return places;
     }

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param lagMillis how long the oldest of those bytes has waited; null before the full copy is done
  * @param problem what blocks the copy; null if nothing does
  * @param comparison the last comparison that has ended; null if there was none
- * @param member null unless the process is one of several; the other fields then cover only its slots
+ * @param member such as 0/3, if the process is one of several; the other fields then cover only its slots
  */
 public record CopyState(
         int schemaVersion,
@@ -30,7 +30,7 @@ public record CopyState(
         @Nullable Long lagMillis,
         @Nullable String problem,
         @Nullable Comparison comparison,
-        @Nullable Member member) {
+        @Nullable String member) {
 
     /** The path at which {@code sync} serves it. */
     static final String PATH = "/api/v1/copy";
@@ -38,6 +38,9 @@ public record CopyState(
     /** Checks that what every release tells is there. */
     public CopyState {
         Json.required(from, to, phase);
+        if (member != null && !member.matches("\\d{1,4}/\\d{1,4}")) { // watch lists as many members as it claims
+            throw new IllegalArgumentException("no member: " + member);
+        }
     }
 
     /** The state of a whole copy. */
@@ -66,28 +69,6 @@ public record CopyState(
                 problem,
                 comparison,
                 null);
-    }
-
-    /**
-     * One of the processes that share a copy.
-     *
-     * @param index from 0
-     */
-    public record Member(int index, int count) {
-        private static final int MOST = 10_000;
-
-        /** Checks the range, because watch lists every member that an answer claims to exist. */
-        public Member {
-            if (index < 0 || index >= count || count > MOST) {
-                throw new IllegalArgumentException(index + "/" + count);
-            }
-        }
-
-        /** Such as {@code 0/3}. */
-        @Override
-        public String toString() {
-            return index + "/" + count;
-        }
     }
 
     /**

@@ -105,13 +105,13 @@ final class WatchMeters {
         Tags tags = Tags.of("name", copy.name());
         add(tags, copy.findings(), copy.accepted(), copy.examined());
         flag("sync.up", tags, copy.reached());
-        Set<CopyState.Member> listed = new HashSet<>();
+        Set<String> listed = new HashSet<>();
         for (MemberView each : copy.members()) {
-            CopyState.Member member = each.member();
+            String member = each.member();
             if (member != null && !each.status().equals(MemberView.FOREIGN) && listed.add(member)) {
                 flag(
                         "sync.member.up",
-                        tags.and("member", "" + member.index()),
+                        tags.and("member", member.substring(0, member.indexOf('/'))),
                         each.status().equals(MemberView.ANSWERS));
             }
         }

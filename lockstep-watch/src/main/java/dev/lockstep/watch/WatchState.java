@@ -122,13 +122,13 @@ record WatchState(
     /**
      * One member of a copy, or one of its addresses.
      *
-     * @param member null if it is not known
+     * @param member such as 0/3; null if it is not known
      * @param url null if it is missing
      * @param silence why its address does not answer; null if it does
      * @param state its last answer; null if it never gave one
      */
     record MemberView(
-            CopyState.@Nullable Member member,
+            @Nullable String member,
             @Nullable String url,
             String status,
             @Nullable String silence,

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.watch.CopyState.Comparison;
-import dev.lockstep.watch.CopyState.Member;
 import dev.lockstep.watch.WatchState.CopyView;
 import dev.lockstep.watch.WatchState.MemberView;
 import java.net.URI;
@@ -41,16 +40,16 @@ class CopyMembersTest {
     }
 
     private static CopyState live(int index, long lagMillis) {
-        return state(new Member(index, 3), lagMillis, null, null);
+        return state(index + "/3", lagMillis, null, null);
     }
 
-    private static CopyState state(Member member, long lagMillis, String problem, Comparison comparison) {
+    private static CopyState state(String member, long lagMillis, String problem, Comparison comparison) {
         return new CopyState(1, "from", "to", "live", null, 10L, null, 5L, lagMillis, problem, comparison, member);
     }
 
     private static CopyState compared(int index, String verdict, long different) {
         Comparison comparison = new Comparison(Instant.ofEpochSecond(9 - index), verdict, 100, different, verdict);
-        return state(new Member(index, 3), 0, null, comparison);
+        return state(index + "/3", 0, null, comparison);
     }
 
     private CopyView once() {
@@ -95,8 +94,7 @@ class CopyMembersTest {
 
     @Test
     void oneMemberInItsFullCopyDecidesThePhase() {
-        CopyState copying =
-                new CopyState(1, "from", "to", "full-copy", 9L, null, 60L, null, null, null, null, new Member(1, 3));
+        CopyState copying = new CopyState(1, "from", "to", "full-copy", 9L, null, 60L, null, null, null, null, "1/3");
         states = List.of(live(0, 0), copying, live(2, 0));
         assertThat(once().state())
                 .isEqualTo(new CopyState(1, "from", "to", "full-copy", 9L, 20L, 60L, null, null, null, null));
@@ -104,7 +102,7 @@ class CopyMembersTest {
 
     @Test
     void aSilentMemberIsNamedAndKeepsItsProblem() {
-        states = List.of(live(0, 0), state(new Member(1, 3), 0, "the disk is full", null), live(2, 0));
+        states = List.of(live(0, 0), state("1/3", 0, "the disk is full", null), live(2, 0));
         assertThat(lasting().findings().get(0).seen()).endsWith("makes no progress: member 1/3: the disk is full");
         servers.get(1).close();
         isNotInStep("answers", "silent", "answers");
@@ -145,7 +143,7 @@ class CopyMembersTest {
 
     @Test
     void aSyncWithAnotherNumberOfMembersDoesNotFit() {
-        states = List.of(state(new Member(0, 4), 0, null, null), live(1, 0), live(2, 0));
+        states = List.of(state("0/4", 0, null, null), live(1, 0), live(2, 0));
         isNotInStep("missing", "answers", "answers", "foreign");
         CopyState whole = state(null, 0, null, null);
         states = List.of(whole, whole, whole);

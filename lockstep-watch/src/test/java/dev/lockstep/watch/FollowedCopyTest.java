@@ -45,7 +45,7 @@ class FollowedCopyTest {
                 "<html>",
                 "{\"schemaVersion\":1}",
                 LEAST + ",\"comparison\":{}}",
-                LEAST + ",\"member\":{}}"
+                LEAST + ",\"member\":\"0/999999999\"}"
             })
     void anotherServerIsNoCopy(String body) throws IOException {
         assertThat(why(view(OK + body, false))).endsWith("its answer is not that of a sync");

@@ -98,7 +98,6 @@ public final class SyncCommand implements Callable<Integer> {
             description =
                     "Share the copy of a cluster among N processes, each with its own --spool. This one is number I,"
                             + " from 0 to N-1, and copies only its own slots. Default: one process copies all.",
-            converter = TypedMember.class,
             order = 11)
     private Member member = Member.ONLY;
 

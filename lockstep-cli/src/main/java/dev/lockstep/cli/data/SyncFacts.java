@@ -1,7 +1,6 @@
 package dev.lockstep.cli.data;
 
 import dev.lockstep.sync.SyncProgress;
-import dev.lockstep.watch.CopyState;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -11,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * @param elapsedMillis since this process began
  * @param inStep whether the full copy is done, and the target has reached the source's last known offset
  * @param shards the shards of the source; of a member, those that it follows
- * @param member null for a copy of one process
+ * @param member such as 0/3; null for a copy of one process
  */
 record SyncFacts(
         int schemaVersion,
@@ -20,7 +19,7 @@ record SyncFacts(
         long elapsedMillis,
         boolean inStep,
         List<ShardFacts> shards,
-        CopyState.@Nullable Member member) {
+        @Nullable String member) {
 
     static boolean isFollowing(SyncProgress.Phase phase) {
         return phase == SyncProgress.Phase.CATCH_UP || phase == SyncProgress.Phase.LIVE;

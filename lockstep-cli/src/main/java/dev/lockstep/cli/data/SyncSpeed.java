@@ -27,7 +27,7 @@ final class SyncSpeed {
 
     private final String from;
     private final String to;
-    private final CopyState.@Nullable Member member;
+    private final @Nullable String member;
     private final Map<String, ArrayDeque<Sample>> samples = new HashMap<>();
 
     /** The progress of one shard at one moment. */
@@ -41,7 +41,7 @@ final class SyncSpeed {
     SyncSpeed(String from, String to, Member member) {
         this.from = from;
         this.to = to;
-        this.member = member.isOnly() ? null : new CopyState.Member(member.index(), member.count());
+        this.member = member.isOnly() ? null : member.toString();
     }
 
     synchronized SyncFacts facts(SyncProgress now) {

@@ -50,7 +50,7 @@ function lag(state) {
     return [lagMillis != null && duration(lagMillis), lagBytes != null && bytes(lagBytes)];
 }
 
-const numberOf = ({ member }) => (member ? `${member.index}/${member.count}` : '?');
+const numberOf = ({ member }) => member ?? '?';
 
 function memberList({ members }) {
     const all = () => table(['member', 'phase', 'lag', 'address'], members.map(memberRow));
