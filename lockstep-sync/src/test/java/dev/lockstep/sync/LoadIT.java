@@ -82,6 +82,28 @@ class LoadIT {
     }
 
     @Test
+    void serversThatAreLoadedSideBySideDoNotMixTheLargeValuesOfOneSlot() throws InterruptedException {
+        try (LocalDeployment one = LocalRedis.standalone().start();
+                LocalDeployment other = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone()
+                        .config("proto-max-bulk-len", "1mb")
+                        .start()) {
+            String fill =
+                    "for i = 1, 20000 do redis.call('SADD', KEYS[1], redis.sha1hex(KEYS[1] .. i) .. redis.sha1hex(i)) end";
+            for (int i = 0; i < 6; i++) {
+                (i % 2 == 0 ? one : other).primary().command("EVAL", fill, "1", "{slot}" + i);
+            }
+
+            load(target, ServerFolders.snapshot(one), ServerFolders.snapshot(other))
+                    .run();
+
+            for (int i = 0; i < 6; i++) {
+                assertThat(target.primary().command("SCARD", "{slot}" + i)).isEqualTo(20_000L);
+            }
+        }
+    }
+
+    @Test
     void fieldsThatWereRenewedInTimeSurvive() throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start()) {
             LocalServer server = source.primary();

@@ -28,6 +28,8 @@ import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -84,6 +86,7 @@ public final class SnapshotCopy {
     private @Nullable ProvisionalTimes fieldTimes;
     private @Nullable Rehearsal rehearsal;
     private boolean timedFields;
+    private Lock building = new ReentrantLock();
 
     /**
      * @param target the target's own RDB format
@@ -119,6 +122,11 @@ public final class SnapshotCopy {
     public void times(LongUnaryOperator ofKeys, @Nullable ProvisionalTimes ofFields) {
         keyTimes = ofKeys;
         fieldTimes = ofFields;
+    }
+
+    /** For snapshots that are copied side by side and may have keys in the same slot, which has only one temporary key. */
+    public void buildLargeValuesUnder(Lock shared) {
+        building = shared;
     }
 
     /** Makes {@link #run} take all its decisions, and try the types of modules, but store no key. */
@@ -252,7 +260,12 @@ public final class SnapshotCopy {
             // The note of the temporary key is in database 0 of the node with slot 0.
             writer(route.of(0)).end(value.from());
             writer.end(value.from());
-            large.put(database, SnapshotKeys.copy(key), conversion, expireAt);
+            building.lockInterruptibly();
+            try {
+                large.put(database, SnapshotKeys.copy(key), conversion, expireAt);
+            } finally {
+                building.unlock();
+            }
         }
     }
 

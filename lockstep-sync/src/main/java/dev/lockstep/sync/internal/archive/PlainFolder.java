@@ -7,7 +7,8 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
-import java.util.Map;
+import java.util.List;
+import java.util.Objects;
 
 /** Writes the data of one shard as the folder of a server, unpacked and cut off at a moment. */
 public final class PlainFolder {
@@ -19,11 +20,10 @@ public final class PlainFolder {
     /**
      * Makes a folder for each shard. They get their names only when all are whole, since a server would start from half of one.
      *
-     * @param shards by the names of their folders
+     * @param names of the folders
      * @throws OperatorNeededException if {@code into} is not empty or cannot be written; nothing is left in it then
      */
-    public static void write(Map<String, SoundData> shards, Path into, SoundData.Progress progress)
-            throws InterruptedException {
+    public static void write(List<String> names, Path into, Shards shards) throws InterruptedException {
         Path draft = into.resolve(".unfinished");
         try {
             if (!PrivateFiles.listUserFolder(into).isEmpty()) {
@@ -32,20 +32,37 @@ public final class PlainFolder {
             PrivateFiles.userFolder(into);
             PrivateFiles.folder(draft);
             try {
-                for (Map.Entry<String, SoundData> shard : shards.entrySet()) {
-                    write(shard.getValue(), draft.resolve(shard.getKey()), progress);
-                }
-                for (String name : shards.keySet()) {
+                shards.writeInto(draft);
+                for (String name : names) {
                     PrivateFiles.rename(draft.resolve(name), into.resolve(name));
                 }
             } finally {
                 PrivateFiles.delete(draft);
             }
         } catch (IOException e) {
-            if (Thread.interrupted()) {
-                throw new InterruptedException();
-            }
-            throw new OperatorNeededException(into + " cannot be written: " + e + ". Choose another folder", e);
+            throw failure(into, e);
+        }
+    }
+
+    /** Writes the folder of each shard, by {@link #writeShard}. */
+    public interface Shards {
+        void writeInto(Path draft) throws InterruptedException;
+    }
+
+    private static OperatorNeededException failure(Path into, IOException why) throws InterruptedException {
+        if (Thread.interrupted()) {
+            throw new InterruptedException();
+        }
+        return new OperatorNeededException(into + " cannot be written: " + why + ". Choose another folder", why);
+    }
+
+    /** Several threads may write different shards. */
+    public static void writeShard(SoundData shard, Path draft, String name, SoundData.Progress progress)
+            throws InterruptedException {
+        try {
+            write(shard, draft.resolve(name), progress);
+        } catch (IOException e) {
+            throw failure(Objects.requireNonNullElse(draft.getParent(), draft), e);
         }
     }
 

@@ -190,11 +190,21 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
 
     /** Its bytes as commands, up to a position. */
     public CommandStream commands(long from, long to) {
+        return commands(from, to, offset -> {});
+    }
+
+    /** Learns of each position before its bytes are read. */
+    interface Reads {
+        void from(long position) throws InterruptedException;
+    }
+
+    CommandStream commands(long from, long to, Reads reads) {
         return CommandStream.ofFile(
                 (offset, into, wait) -> {
                     if (offset >= to) {
                         return 0;
                     }
+                    reads.from(offset);
                     // The JDK reads through a buffer outside the heap that is as large as the room, and keeps it.
                     into.limit(into.position() + (int) Math.min(Math.min(into.remaining(), CHUNK), to - offset));
                     return Math.max(0, read(offset, into));

@@ -31,10 +31,14 @@ public final class SoundData implements AutoCloseable {
     private long keys;
     private long commands;
     private long bytes;
+    private long largestCommand;
 
     /** Learns how far the reading is. */
     public interface Progress {
         void read(long bytes) throws InterruptedException;
+
+        /** So many bytes of one command or transaction are in the heap, and more are about to be read. */
+        default void holds(long bytes) throws InterruptedException {}
     }
 
     public SoundData(ServerFiles server) {
@@ -95,6 +99,11 @@ public final class SoundData implements AutoCloseable {
 
     public long commands() {
         return commands;
+    }
+
+    /** The bytes of its largest command or transaction. */
+    public long largestCommand() {
+        return largestCommand;
     }
 
     /** How many unpacked bytes are sound. */
@@ -198,10 +207,11 @@ public final class SoundData implements AutoCloseable {
         }
 
         private void commands() throws IOException, InterruptedException {
-            CommandStream stream = file.commands(end, part.length());
+            CommandStream stream = file.commands(end, part.length(), position -> progress.holds(position - end));
             try {
                 for (Unit unit = stream.next(0); unit != null; unit = stream.next(0)) {
                     commands += unit.count();
+                    largestCommand = Math.max(largestCommand, unit.to() - end);
                     advance(unit.to());
                 }
             } catch (StreamStopsException e) {

@@ -4,9 +4,7 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.KeyHashes;
-import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNode;
@@ -18,12 +16,14 @@ import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 
-/** Keeps keys and hash fields from expiring while commands may still need them, and sets their times afterwards. */
+/** Keeps keys and hash fields from expiring while commands may still need them, and sets their times afterwards. Thread-safe. */
 final class Expiries {
 
     private static final String FIELDS_AT_ONCE = "500";
@@ -36,14 +36,11 @@ final class Expiries {
     private final ProvisionalTimes keys = ProvisionalTimes.ofKeys();
     private final ProvisionalTimes fields = ProvisionalTimes.ofFields();
 
-    /** A scan may return a key or a field twice. These got true times that look provisional, which must not be changed again. */
-    private KeyHashes settled = new KeyHashes(new HashKey(0, 0));
-
-    private boolean timedFields;
-    private long expired;
+    private volatile boolean timedFields;
+    private final LongAdder expired = new LongAdder();
 
     /** How much time has passed since {@link #asOf}; 0 without it. */
-    private long shiftMillis;
+    private volatile long shiftMillis;
 
     /**
      * @param hasCommands whether any file has some
@@ -74,9 +71,8 @@ final class Expiries {
     }
 
     /** Call this before each attempt to load. */
-    void begin(KeyHashes emptySet) {
-        settled = emptySet;
-        expired = 0;
+    void begin() {
+        expired.reset();
     }
 
     /** The time that is written for a key of a snapshot. */
@@ -88,8 +84,12 @@ final class Expiries {
         return timedFields;
     }
 
-    /** The time that replaces a provisional one; negative for any other. */
-    private long settledTime(ProvisionalTimes times, int database, byte[] name, long time) {
+    /**
+     * The time that replaces a provisional one; negative for any other.
+     *
+     * @param settled a scan may return a key or a field twice. These got true times that look provisional, which must not be changed again
+     */
+    private long settledTime(KeyHashes settled, ProvisionalTimes times, int database, byte[] name, long time) {
         if (!times.covers(time) || settled.contains(database, ByteBuffer.wrap(name))) {
             return -1;
         }
@@ -101,35 +101,44 @@ final class Expiries {
     }
 
     private long finalTime(long expireAt) {
-        expired += expireAt <= wallClock.getAsLong() ? 1 : 0;
+        if (expireAt <= wallClock.getAsLong()) {
+            expired.increment();
+        }
         return Math.max(1, expireAt);
     }
 
     void noteFields(boolean timed) {
-        timedFields |= timed;
+        if (timed) {
+            timedFields = true;
+        }
     }
 
     /** How many keys had expired when they got their times. */
     long expired() {
-        return expired;
+        return expired.sum();
     }
 
-    /** Gives all loaded keys and fields their true times. */
-    void settle(TargetNodes primaries, Selection selection, ProgressSink progress)
-            throws RetryLaterException, InterruptedException {
-        if (!provisional) {
-            return;
-        }
+    /** Call this once before {@link #settle}, so that all keys are moved by the same time. */
+    void beginToSettle() {
         shiftMillis = asOf.isPresent() ? Math.max(0, wallClock.getAsLong() - asOf.getAsLong()) : 0;
+    }
+
+    /** Gives the loaded keys of some slots, and their fields, true times in place of provisional ones. */
+    void settle(TargetNodes primaries, BitSet slots, Selection selection, KeyHashes emptySet, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
         if (timedFields) {
-            progress.follow(KeyWalk.of(primaries, SlotSets.all(), selection, this::settleFields));
+            progress.follow(KeyWalk.of(
+                    primaries,
+                    slots,
+                    selection,
+                    (primary, database, page) -> settleFields(emptySet, primary, database, page)));
         }
-        progress.follow(new Sweep(primaries, SlotSets.all(), selection)
-                .times((database, key, time) -> settledTime(keys, database, key, time)));
+        progress.follow(new Sweep(primaries, slots, selection)
+                .times((database, key, time) -> settledTime(emptySet, keys, database, key, time)));
     }
 
     /** Looks at every hash, since commands may have renamed or copied those whose fields have provisional times. */
-    private void settleFields(TargetNode primary, int database, List<byte[]> page)
+    private void settleFields(KeyHashes settled, TargetNode primary, int database, List<byte[]> page)
             throws RetryLaterException, InterruptedException {
         ServerConnection node = primary.connection();
         List<Reply> types = ask(
@@ -140,7 +149,7 @@ final class Expiries {
                 .mapToObj(i -> new Page(page.get(i), ScanPage.START))
                 .toList();
         while (!pages.isEmpty()) {
-            pages = settlePages(node, database, pages);
+            pages = settlePages(settled, node, database, pages);
         }
     }
 
@@ -148,7 +157,7 @@ final class Expiries {
     private record Page(byte[] key, String cursor) {}
 
     /** Returns the pages that follow. */
-    private List<Page> settlePages(ServerConnection node, int database, List<Page> pages)
+    private List<Page> settlePages(KeyHashes settled, ServerConnection node, int database, List<Page> pages)
             throws RetryLaterException, InterruptedException {
         List<Reply> scanned = ask(
                 node,
@@ -185,7 +194,7 @@ final class Expiries {
                         .array();
                 // Keys have the databases from 0 up, so no field is taken for a key.
                 long time = settledTime(
-                        fields, -1 - database, both, times.get(field).number(-1));
+                        settled, fields, -1 - database, both, times.get(field).number(-1));
                 if (time >= 0) {
                     changes.add(CommandWords.of(
                             ascii("HPEXPIREAT"), key, ascii(Long.toString(time)), ascii("FIELDS"), ascii("1"), name));

@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.apply.Rehearsal;
 import dev.lockstep.sync.internal.apply.SnapshotWriter;
 import dev.lockstep.sync.internal.apply.TargetCommand;
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.Effect;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.TargetNode;
@@ -19,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -37,6 +39,7 @@ final class FileCommands implements AutoCloseable {
     private final CrossSlots crossSlots;
     private final @Nullable Rehearsal rehearsal;
     private final boolean mayLackKeys;
+    private final Lock temporaryKeys;
     private final Map<TargetNode, SnapshotWriter> writers = new HashMap<>();
     private final Consumer<String> leftOut;
     private final Queue<Reply.Failure> failedScripts = new ConcurrentLinkedQueue<>();
@@ -48,6 +51,7 @@ final class FileCommands implements AutoCloseable {
         this.planner = planner;
         this.rehearsal = target.rehearsal();
         this.mayLackKeys = target.mayLackKeys();
+        this.temporaryKeys = target.temporaryKeys();
         this.crossSlots = new CrossSlots(
                 primaries, SlotSets::all, target.selection(), target.context().libraries());
     }
@@ -84,6 +88,20 @@ final class FileCommands implements AutoCloseable {
             return;
         }
         end();
+        if (!(crossing.effect() instanceof Effect.Computation)) {
+            apply(crossing);
+            return;
+        }
+        temporaryKeys.lockInterruptibly();
+        try {
+            apply(crossing);
+            end();
+        } finally {
+            temporaryKeys.unlock();
+        }
+    }
+
+    private void apply(Plan.Step.Crossing crossing) throws RetryLaterException, InterruptedException {
         try {
             crossSlots.apply(crossing, new Parts());
         } catch (KeyDiffersException e) {

@@ -22,6 +22,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 
 /** One pass over the files of one server: it checks that the target can take them, or it loads them. Confined to one thread. */
@@ -34,6 +35,7 @@ final class FilePass {
      * @param rehearsal null to load
      * @param kept null unless the target's keys are left alone
      * @param mayLackKeys whether the target may evict keys meanwhile
+     * @param temporaryKeys is held while a key exists whose name the files of another server may need too
      */
     record Target(
             TargetNodes primaries,
@@ -41,7 +43,8 @@ final class FilePass {
             Selection selection,
             @Nullable TargetCheck rehearsal,
             @Nullable KeptKeys kept,
-            boolean mayLackKeys) {}
+            boolean mayLackKeys,
+            Lock temporaryKeys) {}
 
     /**
      * A command reads one of the keys in which a copy builds large values. A load usually skips those, so the check must be repeated
@@ -185,6 +188,7 @@ final class FilePass {
                     context.losses(),
                     context.leftOut());
             copy.times(expiries::inSnapshot, expiries.areProvisional() ? expiries.fields() : null);
+            copy.buildLargeValuesUnder(target.temporaryKeys());
             TargetCheck rehearsal = target.rehearsal();
             if (rehearsal != null) {
                 copy.rehearse(rehearsal);

@@ -16,7 +16,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** Knows which keys a target had before a load that leaves them alone, and which of them need not be loaded at all. Confined to one thread. */
+/** Knows which keys a target had before a load that leaves them alone, and which of them need not be loaded at all. Thread-safe once it is read. */
 final class KeptKeys {
 
     /* Both sets are bounded by the heap. A key that does not fit into them is loaded under its private name, which only costs the target
@@ -70,12 +70,12 @@ final class KeptKeys {
     }
 
     /** Whether the target had this key. */
-    boolean had(DatabaseKey atTarget) {
+    synchronized boolean had(DatabaseKey atTarget) {
         return present.contains(atTarget.database(), atTarget.name());
     }
 
     /** Whether a selected key of a snapshot is left out, since the target has it and no command needs it. */
-    boolean skips(DatabaseKey atSource) {
+    synchronized boolean skips(DatabaseKey atSource) {
         boolean skips = !concernsAny
                 && !atSource.isOwn()
                 && named.lacks(0, atSource.name())
@@ -85,7 +85,7 @@ final class KeptKeys {
     }
 
     /** How many keys were skipped since the last call. */
-    long takeSkipped() {
+    synchronized long takeSkipped() {
         long count = skipped;
         skipped = 0;
         return count;

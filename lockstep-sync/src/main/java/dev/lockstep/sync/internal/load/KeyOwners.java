@@ -4,6 +4,7 @@ import dev.lockstep.sync.internal.file.SoundData;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyHashes;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.HashMap;
@@ -11,6 +12,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 
 /**
@@ -34,8 +36,9 @@ final class KeyOwners {
     }
 
     /** @throws OperatorNeededException if two servers hold the same key */
-    void read(List<SoundData> servers, CommandNames names, ProgressSink progress)
+    void read(LoadFiles files, TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
+        List<SoundData> servers = files.servers();
         long keys = servers.stream().mapToLong(SoundData::keys).sum();
         if (keys * BYTES_PER_KEY > Runtime.getRuntime().maxMemory()) {
             throw new OperatorNeededException(
@@ -43,16 +46,25 @@ final class KeyOwners {
                             + " key that two of them hold needs a heap of " + (((keys * BYTES_PER_KEY) >> 20) + 1)
                             + " MB. Give Java that much with -Xmx");
         }
+        Map<SoundData, ServerKeys> read = new ConcurrentHashMap<>();
+        files.sides(Runtime.getRuntime().maxMemory() - keys * BYTES_PER_KEY)
+                .run(servers, primaries, context, progress, (taken, nodes, sink) -> {
+                    CommandNames names = new CommandNames(nodes.records());
+                    for (SoundData server : taken) {
+                        ServerKeys own = new ServerKeys();
+                        own.read(server, names, sink);
+                        read.put(server, own);
+                    }
+                });
         for (SoundData server : servers) {
-            ServerKeys own = new ServerKeys();
-            own.read(server, names, progress);
+            ServerKeys own = Objects.requireNonNull(read.get(server));
             boolean repeats = false;
             for (KeyHashes database : own.byDatabase.values()) {
                 repeats |= !all.addAll(database);
             }
             if (repeats) {
                 KeyChanges search = key -> refuseIfRepeated(server, own, key);
-                search.read(server, names, progress);
+                search.read(server, new CommandNames(primaries.records()), progress);
             }
             byServer.put(server, own);
         }

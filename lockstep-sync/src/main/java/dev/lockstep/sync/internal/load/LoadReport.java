@@ -3,10 +3,13 @@ package dev.lockstep.sync.internal.load;
 import dev.lockstep.sync.LoadListener;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
-/** Tells a {@link LoadListener} of the progress and the warnings of a load. Confined to one thread. */
+/** Tells a {@link LoadListener} of the progress and the warnings of a load. Confined to one thread, except for {@link #warn}. */
 final class LoadReport {
 
     private static final long REPORT_EVERY_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
@@ -16,6 +19,11 @@ final class LoadReport {
     private final LoadListener listener;
 
     private final Set<String> warnings = new LinkedHashSet<>();
+    private final Queue<String> untold = new ConcurrentLinkedQueue<>();
+
+    /** The thread on which the listener is called; null before the first phase. */
+    private volatile @Nullable Thread owner;
+
     private LoadListener.Phase phase = LoadListener.Phase.READ;
     private long done;
     private long total;
@@ -26,6 +34,7 @@ final class LoadReport {
     }
 
     void begin(LoadListener.Phase next, long bytes) {
+        owner = Thread.currentThread();
         phase = next;
         total = bytes;
         done = 0;
@@ -35,6 +44,7 @@ final class LoadReport {
     /** Returns whether it has called the listener, which is a good time for other checks too. */
     boolean advance(long bytes) throws InterruptedException {
         done += bytes;
+        tellWarnings();
         if (System.nanoTime() - reportedAt < REPORT_EVERY_NANOS) {
             return false;
         }
@@ -50,13 +60,27 @@ final class LoadReport {
         listener.progress(phase, done, total);
     }
 
+    /** The listener gets the warning of another thread with the next progress. */
     void warn(String text) {
-        if (warnings.size() < MOST_WARNINGS && warnings.add(text)) {
+        synchronized (warnings) {
+            if (warnings.size() < MOST_WARNINGS && warnings.add(text)) {
+                untold.add(text);
+            }
+        }
+        if (owner == null || Thread.currentThread().equals(owner)) {
+            tellWarnings();
+        }
+    }
+
+    void tellWarnings() {
+        for (String text = untold.poll(); text != null; text = untold.poll()) {
             listener.warning(text);
         }
     }
 
     List<String> warnings() {
-        return List.copyOf(warnings);
+        synchronized (warnings) {
+            return List.copyOf(warnings);
+        }
     }
 }

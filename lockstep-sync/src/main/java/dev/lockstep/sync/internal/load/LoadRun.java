@@ -65,6 +65,8 @@ public final class LoadRun {
             return checkAndLoad(files, access, loads);
         } catch (OperatorNeededException e) {
             throw e.forUser();
+        } finally {
+            report.tellWarnings();
         }
     }
 
@@ -160,7 +162,7 @@ public final class LoadRun {
                 if (options.existing == Existing.WIPE) {
                     new ExistingKeys(primaries, context).wipe();
                 } else if (options.existing == Existing.REPLACE || (attempt > 1 && options.existing != Existing.KEEP)) {
-                    new ExistingKeys(primaries, context).remove();
+                    load.removeSelected(primaries, progress(primaries, keeper));
                 }
                 if (options.existing != Existing.KEEP) {
                     unfinished.begin(primaries);

@@ -61,6 +61,29 @@ final class MemoryNeed {
         return Math.max(peak, sum);
     }
 
+    /** What some files need at their peak and at their end, at least and probably. */
+    record Bytes(long least, long leastAtEnd, long likely, long likelyAtEnd) {
+        static final Bytes NONE = new Bytes(0, 0, 0, 0);
+
+        /** With other files that are loaded after these. */
+        Bytes then(Bytes next) {
+            return new Bytes(
+                    Math.max(least, leastAtEnd + next.least),
+                    leastAtEnd + next.leastAtEnd,
+                    Math.max(likely, likelyAtEnd + next.likely),
+                    likelyAtEnd + next.likelyAtEnd);
+        }
+    }
+
+    /** Returns the need so far, and begins anew for files that have other keys. */
+    Bytes end() {
+        Bytes bytes = new Bytes(least(), sum, likely(), sum + sum / 4 + likelyExtra);
+        flush();
+        peak = 0;
+        likelyPeak = 0;
+        return bytes;
+    }
+
     /** It may well take so many. */
     long likely() {
         return Math.max(likelyPeak, sum + sum / 4 + likelyExtra);

@@ -7,12 +7,9 @@ import dev.lockstep.sync.internal.archive.MomentChoice;
 import dev.lockstep.sync.internal.archive.PlainFolder;
 import dev.lockstep.sync.internal.archive.RestorePoint;
 import dev.lockstep.sync.internal.file.ServerFiles;
-import dev.lockstep.sync.internal.file.SoundData;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.nio.file.Path;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.function.Consumer;
 
 /** The files of one moment of a backup. Immutable. */
@@ -36,11 +33,16 @@ public record RestoreSource(BackupFolder backup, RestorePoint point) implements 
             if (!files.damage().isEmpty()) {
                 throw new SyncException(String.join(".\n", files.damage()) + ".\n" + advice(files.damaged()));
             }
-            Map<String, SoundData> shards = new LinkedHashMap<>();
-            point.shards()
-                    .forEach(shard -> shards.put(shard.name(), files.servers().get(shards.size())));
+            List<String> names =
+                    point.shards().stream().map(shard -> shard.name()).toList();
             report.begin(LoadListener.Phase.LOAD, files.bytes());
-            PlainFolder.write(shards, folder, report::advance);
+            PlainFolder.write(
+                    names,
+                    folder,
+                    draft -> files.onEach(
+                            SideBySide.within(Runtime.getRuntime().maxMemory(), 0),
+                            (shard, progress) -> PlainFolder.writeShard(
+                                    shard, draft, names.get(files.servers().indexOf(shard)), progress)));
         } catch (OperatorNeededException e) {
             throw e.forUser();
         }

@@ -128,6 +128,28 @@ final class TargetCheck implements Rehearsal {
         memory.sourceUsed(bytes);
     }
 
+    /** The files since the last call have no key in common with any others. */
+    void endGroup(int number) {
+        memory.endGroup(number);
+        sizes.forget();
+    }
+
+    /** Tries the commands that are left, and leaves the rest of its findings to the check that will {@link #end}. Any thread may. */
+    void handTo(TargetCheck whole) throws RetryLaterException, InterruptedException {
+        rights.end();
+        synchronized (whole) {
+            whole.hasTimes |= hasTimes;
+            whole.walksKeys |= walksKeys;
+            whole.bringsKeys |= bringsKeys;
+            whole.memory.add(memory);
+        }
+    }
+
+    /** As {@link TargetMemory#hasRoomForAllPeaks}. */
+    boolean hasRoomForAllPeaks() {
+        return memory.hasRoomForAllPeaks();
+    }
+
     private void needTimes() throws RetryLaterException, InterruptedException {
         ServerConnection node = primaries.records();
         needOnKeys(node.expiries().about(new byte[0]).name());

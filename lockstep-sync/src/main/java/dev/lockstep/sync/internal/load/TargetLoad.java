@@ -4,8 +4,11 @@ import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.internal.apply.LargeValues;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.file.SoundData;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.Sweep;
+import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -14,16 +17,22 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
-/** Checks and loads the sound data of some servers, one after another, into a target. Confined to one thread. */
+/** Checks and loads the sound data of some servers into a target, side by side where that gives the same result. Confined to one thread. */
 final class TargetLoad {
 
-    /* The check is a rehearsal: the same code reads the same files and takes the same decisions, and only sends nothing. */
+    /* The check is a rehearsal: the same code reads the same files and takes the same decisions, and only sends nothing.
+     *
+     * Servers that may write the same key form a group, and one thread takes them in their order. */
 
     private static final long POLL_MILLIS = 50;
     private static final Duration LONGEST_FREEING = Duration.ofMinutes(1);
@@ -36,6 +45,10 @@ final class TargetLoad {
     private final Map<SoundData, Selection> selections = new HashMap<>();
     private final Expiries expiries;
     private final LibraryLoad libraries;
+    private final Lock temporaryKeys = new ReentrantLock();
+    private final SideBySide sides;
+    private boolean mayWriteAnyKeyTwice;
+    private boolean loadsInTurn;
     private Staging staging = Staging.NONE;
     private @Nullable KeptKeys kept;
 
@@ -47,6 +60,7 @@ final class TargetLoad {
         this.hasCommands = servers.stream().anyMatch(server -> server.commands() > 0);
         this.expiries = new Expiries(hasCommands, loadOptions.asOf(), context.wallClock());
         this.libraries = new LibraryLoad(context);
+        this.sides = files.sides(Runtime.getRuntime().maxMemory());
     }
 
     LoadFiles files() {
@@ -60,7 +74,7 @@ final class TargetLoad {
      */
     void check(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
         CommandNames names = new CommandNames(primaries.records());
-        BitSet shared = select(names, progress);
+        BitSet shared = select(primaries, progress);
         staging = new Staging(primaries.isSharded(), context.options().existing == Existing.KEEP, shared, false);
         if (staging.all()) {
             kept = new KeptKeys(context);
@@ -76,7 +90,8 @@ final class TargetLoad {
     }
 
     /** Decides which keys are taken from each server, and returns the slots that several shards have keys of. */
-    private BitSet select(CommandNames names, ProgressSink progress) throws RetryLaterException, InterruptedException {
+    private BitSet select(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
         BitSet taken = new BitSet();
         BitSet shared = new BitSet();
         boolean haveSlots = true;
@@ -91,12 +106,13 @@ final class TargetLoad {
         KeyOwners owners = new KeyOwners(context);
         boolean mayOverlap = servers.size() > 1 && !(haveSlots && (shared.isEmpty() || loadOptions.areOneSource()));
         if (mayOverlap) {
-            owners.read(servers, names, progress);
+            owners.read(files, primaries, progress);
         }
+        mayWriteAnyKeyTwice = mayOverlap && hasCommands;
         for (SoundData server : servers) {
             BitSet slots = server.server().slots();
             Selection selection = context.selection();
-            if (mayOverlap && hasCommands) {
+            if (mayWriteAnyKeyTwice) {
                 selection = selection.sparing(owners.othersThan(server));
             } else if (slots != null && slots.cardinality() < KeySlot.COUNT) {
                 selection = selection.sparing(key -> !slots.get(KeySlot.of(key.name())));
@@ -106,13 +122,42 @@ final class TargetLoad {
         return mayOverlap ? new BitSet() : shared;
     }
 
+    private List<List<SoundData>> groups() {
+        if (mayWriteAnyKeyTwice || staging.parts()) {
+            return List.of(servers);
+        }
+        List<List<SoundData>> groups = new ArrayList<>();
+        List<SoundData> sharing = servers.stream().filter(this::sharesSlots).toList();
+        if (!sharing.isEmpty()) {
+            groups.add(sharing); // first, because it takes longest
+        }
+        servers.stream().filter(server -> !sharesSlots(server)).forEach(server -> groups.add(List.of(server)));
+        return groups;
+    }
+
+    private boolean sharesSlots(SoundData server) {
+        BitSet slots = server.server().slots();
+        return slots != null && slots.intersects(staging.shared());
+    }
+
     private void rehearse(TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         TargetCheck check = new TargetCheck(primaries, context, loadOptions.allowsEviction());
-        List<Map<String, byte[]>> codes = new ArrayList<>();
-        for (SoundData server : servers) {
-            codes.add(pass(primaries, server, check, progress));
-        }
+        Map<SoundData, Map<String, byte[]>> codes = new ConcurrentHashMap<>();
+        List<List<SoundData>> groups = groups();
+        boolean splits = sides.splits(groups.size());
+        sides.run(groups, primaries, context, progress, (taken, nodes, sink) -> {
+            TargetCheck own = splits ? new TargetCheck(nodes, context, loadOptions.allowsEviction()) : check;
+            for (List<SoundData> group : taken) {
+                for (SoundData server : group) {
+                    codes.put(server, pass(nodes, server, own, sink));
+                }
+                own.endGroup(groups.indexOf(group));
+            }
+            if (splits) {
+                own.handTo(check);
+            }
+        });
         if (staging.all() || !staging.shared().isEmpty()) {
             check.needOnKeys("RENAMENX KEY");
         }
@@ -120,7 +165,13 @@ final class TargetLoad {
             check.needOnKeys("RENAME KEY");
         }
         check.end(expiries, !staging.isNone());
-        libraries.check(primaries, codes);
+        // Commands may need more memory for a while than their keys do in the end.
+        loadsInTurn = hasCommands && !check.hasRoomForAllPeaks();
+        libraries.check(
+                primaries,
+                servers.stream()
+                        .map(server -> Objects.requireNonNull(codes.get(server)))
+                        .toList());
     }
 
     private Map<String, byte[]> pass(
@@ -128,7 +179,14 @@ final class TargetLoad {
             throws RetryLaterException, InterruptedException {
         Selection selection = Objects.requireNonNull(selections.get(server)).with(staging);
         return new FilePass(
-                        new FilePass.Target(primaries, context, selection, check, kept, loadOptions.allowsEviction()),
+                        new FilePass.Target(
+                                primaries,
+                                context,
+                                selection,
+                                check,
+                                kept,
+                                loadOptions.allowsEviction(),
+                                temporaryKeys),
                         expiries,
                         progress)
                 .run(server);
@@ -139,28 +197,26 @@ final class TargetLoad {
         awaitFreeing(primaries, progress);
         long evicted = evicted(primaries);
         removeLeftovers(primaries, progress);
-        expiries.begin(context.newKeySet());
+        expiries.begin();
         if (kept != null) {
             kept.takeSkipped();
         }
         libraries.load(primaries);
-        StagedKeys staged = new StagedKeys(primaries, staging, progress);
         try {
-            for (SoundData server : servers) {
-                pass(primaries, server, null, progress);
-                if (staging.parts() || !staging.shared().isEmpty()) {
-                    BitSet importing = server.server().importing();
-                    staged.endShard(name -> importing.get(context.selection().sourceSlot(name)));
-                }
-            }
+            (loadsInTurn ? SideBySide.IN_TURN : sides)
+                    .run(groups(), primaries, context, progress, (taken, nodes, sink) -> {
+                        for (List<SoundData> group : taken) {
+                            load(group, nodes, sink);
+                        }
+                    });
         } catch (OperatorNeededException e) {
             judgeEvictions(primaries, evicted); // a command may have failed on a key that was evicted
             throw e;
         }
-        expiries.settle(primaries, context.selection().with(staging.afterShards()), progress);
+        settleExpiries(primaries, progress);
         judgeEvictions(primaries, evicted);
         if (kept != null) {
-            long left = kept.takeSkipped() + staged.publish(kept::had);
+            long left = kept.takeSkipped() + new StagedKeys(primaries, staging, progress).publish(kept::had);
             if (left > 0) {
                 context.leftOut()
                         .accept(String.format(
@@ -170,6 +226,52 @@ final class TargetLoad {
             }
         }
         return expiries.expired();
+    }
+
+    private void load(List<SoundData> group, TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        for (SoundData server : group) {
+            pass(primaries, server, null, progress);
+            if (staging.parts() || sharesSlots(server)) {
+                BitSet importing = server.server().importing();
+                new StagedKeys(primaries, staging, progress)
+                        .endShard(name -> importing.get(context.selection().sourceSlot(name)));
+            }
+        }
+    }
+
+    private void settleExpiries(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        if (expiries.areProvisional()) {
+            Selection selection = context.selection().with(staging.afterShards());
+            expiries.beginToSettle();
+            sides.run(slotsByNode(primaries, selection), primaries, context, progress, (taken, nodes, sink) -> {
+                for (BitSet slots : taken) {
+                    expiries.settle(nodes, slots, selection, context.newKeySet(), sink);
+                }
+            });
+        }
+    }
+
+    /** Removes the selected keys that the target has. */
+    void removeSelected(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
+        sides.run(slotsByNode(primaries, context.selection()), primaries, context, progress, (taken, nodes, sink) -> {
+            for (BitSet slots : taken) {
+                sink.follow(new Sweep(nodes, slots, context.selection()).removal(-1, slot -> false));
+            }
+        });
+    }
+
+    /** Splits the slots so that a walk over each part scans one node, unless keys are renamed and may be anywhere. */
+    private static List<BitSet> slotsByNode(TargetNodes primaries, Selection selection) {
+        if (!primaries.isSharded() || selection.map().renames()) {
+            return List.of(SlotSets.all());
+        }
+        Map<TargetNode, BitSet> parts = new LinkedHashMap<>();
+        for (int slot = 0; slot < KeySlot.COUNT; slot++) {
+            parts.computeIfAbsent(primaries.of(slot), primary -> new BitSet()).set(slot);
+        }
+        return List.copyOf(parts.values());
     }
 
     /** Removes the keys that this load, or an earlier one, has left under private names. */

@@ -16,11 +16,13 @@ import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.NodeAddress;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.TreeMap;
 
 /** Compares what a load takes with the {@code maxmemory} of each primary of the target. Confined to one thread. */
 final class TargetMemory {
@@ -37,7 +39,12 @@ final class TargetMemory {
     private final CopyContext context;
     private final boolean allowsEviction;
     private final Map<TargetNode, Node> limited = new HashMap<>();
+
+    /** What each group of files needs at each primary that has a limit, by the number of the group. */
+    private final Map<Integer, Map<NodeAddress, MemoryNeed.Bytes>> needs = new TreeMap<>();
+
     private long sourceUsed;
+    private boolean hasRoomForAllPeaks = true;
 
     TargetMemory(TargetNodes primaries, CopyContext context, boolean allowsEviction)
             throws RetryLaterException, InterruptedException {
@@ -117,13 +124,34 @@ final class TargetMemory {
         sourceUsed += bytes;
     }
 
+    /** The files since the last call have no key in common with any others. */
+    void endGroup(int number) {
+        Map<NodeAddress, MemoryNeed.Bytes> ofGroup = new HashMap<>();
+        limited.forEach((primary, node) -> ofGroup.put(primary.node(), node.need.end()));
+        needs.put(number, ofGroup);
+    }
+
+    /** Adds the groups that another thread has checked. */
+    void add(TargetMemory other) {
+        needs.putAll(other.needs);
+        sourceUsed += other.sourceUsed;
+    }
+
+    /** Whether the data probably fit even if all groups need their most at the same time. Valid after {@link #judge}. */
+    boolean hasRoomForAllPeaks() {
+        return hasRoomForAllPeaks;
+    }
+
     /** @throws OperatorNeededException if the data surely do not fit */
     void judge() throws RetryLaterException, InterruptedException {
         Map<TargetNode, Long> freed = freed();
         boolean keeps = context.options().existing == Existing.KEEP;
         for (Map.Entry<TargetNode, Node> each : limited.entrySet()) {
             ServerFacts facts = each.getValue().facts;
-            MemoryNeed need = each.getValue().need;
+            List<MemoryNeed.Bytes> groups = needs.values().stream()
+                    .map(group -> group.getOrDefault(each.getKey().node(), MemoryNeed.Bytes.NONE))
+                    .toList();
+            MemoryNeed.Bytes need = groups.stream().reduce(MemoryNeed.Bytes.NONE, MemoryNeed.Bytes::then);
             long most = facts.number("maxmemory");
             long empty = facts.number("used_memory_startup");
             long used = facts.number("used_memory")
@@ -133,6 +161,8 @@ final class TargetMemory {
             // MEMORY USAGE is an estimate, and leaves out the tables.
             long room = most - Math.max(empty, used - 2 * gone);
             long likelyRoom = most - Math.max(empty, used - gone);
+            hasRoomForAllPeaks &=
+                    groups.stream().mapToLong(MemoryNeed.Bytes::likely).sum() <= likelyRoom;
             boolean isWhole = context.selection().isAll() && !keeps && !each.getValue().evictsExpiring;
             long likely = Math.max(
                     need.likely(), isWhole ? sourceUsed / primaries.all().size() : 0);

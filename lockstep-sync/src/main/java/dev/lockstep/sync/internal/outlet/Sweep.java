@@ -55,11 +55,15 @@ public final class Sweep {
 
     /** As {@link #all(int)}, except for the keys that are in these slots of the target. */
     public void all(int only, IntPredicate spared) throws RetryLaterException, InterruptedException {
-        walk(only, (primary, database, keys) -> {
-                    keys.removeIf(key -> spared.test(KeySlot.of(key)));
-                    remove(primary, keys);
-                })
-                .run();
+        removal(only, spared).run();
+    }
+
+    /** As {@link #all(int, IntPredicate)}, page by page. */
+    public KeyWalk removal(int only, IntPredicate spared) throws RetryLaterException, InterruptedException {
+        return walk(only, (primary, database, keys) -> {
+            keys.removeIf(key -> spared.test(KeySlot.of(key)));
+            remove(primary, keys);
+        });
     }
 
     /** Removes the keys that are known not to be in this set. */

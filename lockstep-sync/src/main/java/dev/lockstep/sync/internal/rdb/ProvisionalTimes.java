@@ -3,12 +3,12 @@ package dev.lockstep.sync.internal.rdb;
 import java.util.Arrays;
 import java.util.NavigableSet;
 import java.util.Objects;
-import java.util.TreeSet;
+import java.util.concurrent.ConcurrentSkipListSet;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The expiry times that a load writes while commands may still need the keys, or the fields of hashes. Each lies far in the future,
- * stands for exactly one true time, and keeps its order among the others. Confined to one thread.
+ * stands for exactly one true time, and keeps its order among the others. Thread-safe, if no other thread uses it during {@link #seal}.
  */
 public final class ProvisionalTimes {
 
@@ -25,7 +25,7 @@ public final class ProvisionalTimes {
     /** A server before 7.0 reports a time only roughly, so the numbered ones lie this far apart. */
     private final long step;
 
-    private final NavigableSet<Long> noted = new TreeSet<>();
+    private final NavigableSet<Long> noted = new ConcurrentSkipListSet<>();
     private long @Nullable [] numbered;
 
     private ProvisionalTimes(long grace, long top) {

@@ -39,4 +39,12 @@ class MemoryNeedTest {
                 .allMatch(bytes -> bytes < 3_000);
         assertThat(least("HSET k# f $", "HSET k# f 1")).isLessThan(50_000);
     }
+
+    @Test
+    void thePeakOfLaterFilesComesOnTopOfWhatEarlierOnesLeave() {
+        MemoryNeed.Bytes first = new MemoryNeed.Bytes(100, 10, 200, 20);
+        MemoryNeed.Bytes second = new MemoryNeed.Bytes(95, 5, 150, 6);
+
+        assertThat(first.then(second)).isEqualTo(new MemoryNeed.Bytes(105, 15, 200, 26));
+    }
 }
