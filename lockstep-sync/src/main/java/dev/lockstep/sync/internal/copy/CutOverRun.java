@@ -287,6 +287,7 @@ final class CutOverRun implements Ending {
     }
 
     private CutOver handOver(Duration hold) throws InterruptedException {
+        others.requireAtWork(); // one that has given up copies again
         handOver.removeRecords(share.shardNumbers(positions), proof, pause::check);
         failover.requireNone();
         if (stop == WriteStop.ASK) {

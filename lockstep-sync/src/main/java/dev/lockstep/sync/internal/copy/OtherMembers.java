@@ -68,6 +68,12 @@ final class OtherMembers implements AutoCloseable {
         }
     }
 
+    /** @throws SyncException also if one has fallen silent */
+    void requireAtWork() {
+        throwFailure();
+        others.forEach(Other::requireAtWork);
+    }
+
     private static SyncException calledOff(Other other, String why) {
         return new SyncException("The cut-over is called off by member " + other.member + ". " + why);
     }

@@ -15,6 +15,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Lets only one process at a time make a copy into a target, by a lease in the target itself. Each named copy and each
@@ -34,6 +36,7 @@ public final class Ownership {
      * the deployment may also lead to another server than before, whose data must not be removed. So such a server must be empty,
      * unless a copy that shared the target has come back first. */
 
+    private static final Logger LOG = LoggerFactory.getLogger(Ownership.class);
     private static final String NAME = "lockstep-sync-";
     private static final String MEMBER = " (member ";
     private static final long LEASE_MILLIS = 10_000;
@@ -120,6 +123,9 @@ public final class Ownership {
                         + (options.member.isOnly() ? "" : " as member " + options.member) + ": " + other
                         + ". Stop that one first"
                         + (options.member.isOnly() ? "" : ", or give this one another number"));
+            }
+            if (isDealing && now > left) {
+                LOG.info("Waiting for the {}, which prepares the target for all members", other);
             }
             left = now;
             LockSupport.parkNanos(POLL_NANOS);

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.preflight;
 import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
+import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.server.CommandTrial;
@@ -55,29 +56,23 @@ public final class CutOverChecks {
 
     /**
      * @param pauses whether the cut-over pauses writes; if not, the user stops them
-     * @throws OperatorNeededException if the cut-over would fail, or a server is not ready to say
+     * @throws SyncException if the cut-over would fail
+     * @throws OperatorNeededException if a server is not ready to say
      */
     public void require(boolean pauses) throws InterruptedException {
         try {
-            requireNoObstacle(pauses ? ofPause() : ofStoppedWrites());
+            PreflightRun.requireNoObstacle(pauses ? ofPause() : ofStoppedWrites());
         } catch (RetryLaterException e) {
             throw notChecked(e);
         }
     }
 
-    /** @throws OperatorNeededException if a comparison with these logins may not read a side, or a server is not ready to say */
+    /** As {@link #require}, for the rights of a comparison with these logins. */
     public void requireComparison(Deployment atSource, Deployment atTarget) throws InterruptedException {
         try {
-            requireNoObstacle(ofComparison(source.loggingInAs(atSource), target.loggingInAs(atTarget)));
+            PreflightRun.requireNoObstacle(ofComparison(source.loggingInAs(atSource), target.loggingInAs(atTarget)));
         } catch (RetryLaterException e) {
             throw notChecked(e);
-        }
-    }
-
-    private static void requireNoObstacle(List<Finding> findings) {
-        List<Finding> obstacles = new Preflight(findings).obstacles();
-        if (!obstacles.isEmpty()) {
-            throw new OperatorNeededException(obstacles.get(0).toString());
         }
     }
 

@@ -122,12 +122,16 @@ public final class PreflightRun {
         return findings;
     }
 
-    /** Throws the first obstacle. If there is none, it logs each warning that is new. */
-    private void refuse(List<Finding> findings) {
+    static void requireNoObstacle(List<Finding> findings) {
         List<Finding> obstacles = new Preflight(findings).obstacles();
         if (!obstacles.isEmpty()) {
             throw new SyncException(obstacles.get(0).toString());
         }
+    }
+
+    /** Throws the first obstacle. If there is none, it logs each warning that is new. */
+    private void refuse(List<Finding> findings) {
+        requireNoObstacle(findings);
         for (Finding finding : findings) {
             if (finding.weight() == Weight.WARNING && logged.add(finding)) {
                 LOG.warn("{}", finding);

@@ -112,4 +112,38 @@ class ShardNumbersTest {
                 Member.ONLY);
         assertThat(gone.unknown()).contains("slot 9");
     }
+
+    @Test
+    void aMemberGivesOnlyItsOwnNumbersAndNoneThatARecordHas() {
+        List<Shard> shards = List.of(shard("a", slots(0, 9)), shard("b"), shard("c", slots(20, 29)));
+        Member member = new Member(1, 3);
+        assertThat(ShardNumbers.fresh(shards, member).shards()).containsOnlyKeys(2, 5);
+        assertThat(ShardNumbers.of(shards, List.of(record(2, OLD), record(5, NEW, slots(0, 9))), member)
+                        .shards())
+                .containsOnlyKeys(5, 8);
+    }
+
+    @Test
+    void aDealFollowsTheRecordsAndLeavesNoSlotOut() {
+        List<Shard> shards = List.of(shard("a", slots(0, 9)), shard("b", slots(10, 19)), shard("c", slots(20, 29)));
+        assertThat(Shares.deal(2, shards, List.of()))
+                .containsExactly(List.of(slots(0, 9), slots(20, 16_383)), List.of(slots(10, 19)));
+        assertThat(Shares.deal(2, shards, List.of(record(2, OLD, slots(0, 9)), record(1, NEW, slots(10, 19)))))
+                .containsExactly(List.of(slots(10, 16_383)), List.of(slots(0, 9)));
+        assertThat(Shares.deal(4, shards, List.of()).get(3)).isEmpty();
+    }
+
+    @Test
+    void recordsPassToOtherHandsOnlyIfEachCoversItsWholeShard() {
+        List<Shard> shards = List.of(shard("a", slots(0, 9)), shard("b", slots(10, 19)));
+        ShardRecord first = record(1, OLD, slots(0, 9));
+        assertThat(Shares.coverWholeShards(List.of(first, record(2, NEW, slots(10, 19))), shards))
+                .isTrue();
+        assertThat(Shares.coverWholeShards(
+                        List.of(record(1, OLD, slots(0, 10)), record(2, NEW, slots(11, 19))), shards))
+                .isFalse();
+        assertThat(Shares.coverWholeShards(
+                        List.of(first, record(2, NEW, slots(11, 19)), record(3, NEW, slots(10, 10))), shards))
+                .isFalse();
+    }
 }
