@@ -8,7 +8,9 @@ import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.SlotRange;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 
@@ -75,6 +77,11 @@ public final class Sync implements AutoCloseable {
         } catch (OperatorNeededException e) {
             throw e.forUser();
         }
+    }
+
+    /** The slots of the source that this process copies: all, unless it is a {@link SyncSettings#member member}. */
+    public List<SlotRange> slots() {
+        return copy.slots();
     }
 
     /** The current progress. */

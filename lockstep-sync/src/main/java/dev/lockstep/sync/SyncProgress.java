@@ -7,7 +7,7 @@ import java.util.List;
  * The progress of a copy at one moment. Immutable.
  *
  * @param elapsed since this process started the copy
- * @param lanes one for each shard of the source
+ * @param lanes one for each shard of the source. A member has those that it follows, or one named "no slots"
  */
 public record SyncProgress(Duration elapsed, List<Lane> lanes) {
 

@@ -8,6 +8,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.key.SlotTags;
+import dev.lockstep.topology.SlotRange;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -52,7 +53,12 @@ class MembersIT {
                 try (Members all = new Members(settings, members)) {
                     count(source);
                     SyncIT.assertEqual(source, target);
-                    assertThat(all.shards()).isEqualTo(3);
+                    assertThat(all.each().stream()
+                                    .flatMap(sync -> sync.slots().stream())
+                                    .mapToInt(SlotRange::size)
+                                    .sum())
+                            .isEqualTo(16_384);
+                    assertThat(all.shards()).isEqualTo(Math.max(3, members));
                 }
             }
             assertThat(Copies.fullCopies(source.primaries())).matches("(sync_full:1)+");

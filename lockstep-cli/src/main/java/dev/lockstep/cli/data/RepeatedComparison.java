@@ -76,7 +76,7 @@ final class RepeatedComparison implements MeterBinder, AutoCloseable {
 
     private boolean isLive() {
         SyncProgress now = progress.get();
-        return (!now.lanes().isEmpty() || now.isInStep()) // a member may have no shard
+        return !now.lanes().isEmpty()
                 && now.lanes().stream()
                         .allMatch(shard -> shard.phase() == SyncProgress.Phase.LIVE
                                 && shard.trouble().isEmpty());

@@ -371,7 +371,7 @@ public final class SyncCommand implements Callable<Integer> {
                 service.follow(sync);
                 Duration every = serviceOptions.verifyEvery();
                 if (every != null) {
-                    service.compare(verify, every);
+                    service.compare(verify.slots(sync.slots()), every);
                 }
                 Optional<OrderedCutOver> ordered;
                 try {

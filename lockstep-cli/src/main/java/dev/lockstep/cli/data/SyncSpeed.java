@@ -65,9 +65,6 @@ final class SyncSpeed {
     /** The sum over all shards, with the phase and the times of the shard that is furthest behind. */
     synchronized CopyState state(SyncProgress now, CopyState.@Nullable Comparison comparison) {
         List<ShardFacts> shards = facts(now).shards();
-        if (shards.isEmpty() && now.isInStep()) { // a member without a shard
-            return new CopyState(1, from, to, "live", null, 0L, null, 0L, 0L, null, comparison, member);
-        }
         SyncProgress.Phase phase = now.lanes().stream()
                 .map(SyncProgress.Lane::phase)
                 .min(Comparator.naturalOrder())

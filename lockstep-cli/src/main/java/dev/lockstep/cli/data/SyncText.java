@@ -46,9 +46,7 @@ final class SyncText {
 
     static String line(SyncFacts facts) {
         return seconds(facts.elapsedMillis() / MILLIS) + member(facts) + "  "
-                + (facts.shards().isEmpty() && facts.inStep()
-                        ? "no shard to copy"
-                        : facts.shards().stream().map(SyncText::text).collect(Collectors.joining("; ")));
+                + facts.shards().stream().map(SyncText::text).collect(Collectors.joining("; "));
     }
 
     private static String member(SyncFacts facts) {

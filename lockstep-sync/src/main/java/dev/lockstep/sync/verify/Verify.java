@@ -7,12 +7,12 @@ import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyMap;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.BitSet;
-import java.util.Objects;
+import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
 
@@ -42,7 +42,7 @@ public final class Verify {
     private KeyMap map = KeyMap.NONE;
     private boolean fieldExpiry = true;
     private boolean shared;
-    private Member member = Member.ONLY;
+    private List<SlotRange> slots = List.of(SlotRange.ALL);
     private VerifyListener listener = now -> {};
 
     private Verify(Deployment source, Deployment target) {
@@ -119,7 +119,17 @@ public final class Verify {
      * each of them runs and whatever kind the deployments are. Member 0 also compares the function libraries.
      */
     public Verify member(Member member) {
-        this.member = Objects.requireNonNull(member);
+        return slots(List.of(new SlotRange(
+                KeySlot.COUNT * member.index() / member.count(),
+                KeySlot.COUNT * (member.index() + 1) / member.count() - 1)));
+    }
+
+    /**
+     * Compares only the keys whose names at the source have these slots, such as {@link dev.lockstep.sync.Sync#slots}, in place of a
+     * {@link #member}'s. The function libraries go with slot 0.
+     */
+    public Verify slots(List<SlotRange> chosen) {
+        slots = List.copyOf(chosen);
         return this;
     }
 
@@ -208,12 +218,12 @@ public final class Verify {
      * <p>It must select the same keys as the copy. If the target refuses {@code CLIENT TRACKING}, it compares everything in the pause.
      *
      * @param results receives what the comparison found, before the cut-over returns
-     * @throws IllegalArgumentException if a URI names a database, or this compares only the share of a {@link #member}
+     * @throws IllegalArgumentException if a URI names a database, or this compares only some {@link #slots}
      */
     public Proof liveProof(Consumer<VerifyResult> results) {
-        if (!member.isOnly()) {
+        if (SlotRange.toSet(slots).cardinality() < KeySlot.COUNT) {
             throw new IllegalArgumentException(
-                    "The share of member " + member + " is no proof for a cut-over; leave the member out");
+                    "A share of the slots is no proof for a cut-over; leave the member or the slots out");
         }
         if (!settings().databasesOfUris().isEmpty()) {
             throw new IllegalArgumentException("A URI names a database (" + source.database() + " and "
@@ -224,10 +234,18 @@ public final class Verify {
 
     /** The present settings, which later calls do not change. */
     private VerifySettings settings() {
-        BitSet slots = new BitSet(KeySlot.COUNT);
-        slots.set(
-                KeySlot.COUNT * member.index() / member.count(), KeySlot.COUNT * (member.index() + 1) / member.count());
         return new VerifySettings(
-                source, target, filter, databases, rate, named, patience, map, fieldExpiry, shared, slots, listener);
+                source,
+                target,
+                filter,
+                databases,
+                rate,
+                named,
+                patience,
+                map,
+                fieldExpiry,
+                shared,
+                SlotRange.toSet(slots),
+                listener);
     }
 }

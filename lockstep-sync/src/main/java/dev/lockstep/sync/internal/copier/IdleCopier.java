@@ -10,7 +10,7 @@ public final class IdleCopier implements SourceCopier {
 
     @Override
     public List<SyncProgress.Lane> progress() {
-        return List.of();
+        return List.of(new SyncProgress.Lane("no slots", SyncProgress.Phase.LIVE, 0, 0, 0, 0, 0, 0, 0, ""));
     }
 
     @Override

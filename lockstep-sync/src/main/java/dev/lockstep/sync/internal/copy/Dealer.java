@@ -15,6 +15,7 @@ import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
 import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,14 +44,13 @@ final class Dealer {
         try (TargetNodes primaries = context.connect()) {
             TargetStore store = new TargetStore(primaries);
             Deal before = Deal.read(store.records(), context.own());
-            boolean keepsShares = before != null
-                    && before.count() == member.count()
-                    && !store.storedRecord().shards().isEmpty();
             List<Shard> shards = source.shards();
-            Deal deal = new Deal(
-                    Long.toHexString(context.newCopyId()),
-                    Deal.termsOf(options),
-                    keepsShares ? before.shares() : Shares.deal(member.count(), shards, usable(store, shards)));
+            List<List<SlotRange>> shares = before != null
+                            && before.count() == member.count()
+                            && !store.storedRecord().shards().isEmpty()
+                    ? before.shares()
+                    : Shares.deal(member.count(), shards, usable(store, shards));
+            Deal deal = new Deal(Long.toHexString(context.newCopyId()), Deal.termsOf(options), shares);
             ReplicaWait replicated = ReplicaWait.by(primaries, context);
             context.ownership().membership().begin(store.records(), deal);
             replicated.await();

@@ -25,6 +25,7 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.SlotRange;
 import java.time.Duration;
 import java.util.Deque;
 import java.util.Iterator;
@@ -150,6 +151,10 @@ public final class RunningCopy implements AutoCloseable {
 
     SourceCopier copier() {
         return copier;
+    }
+
+    public List<SlotRange> slots() {
+        return SlotRange.of(context.selection().slots());
     }
 
     public List<SyncProgress.Lane> progress() {

@@ -24,6 +24,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -39,7 +40,7 @@ public final class PsyncCopier implements SourceCopier {
     private final ShardSupervisor supervisor;
     private volatile Custody custody = new Custody();
     private volatile CheckBarrier barrier = new CheckBarrier();
-    private volatile long formerSetbacks;
+    private final AtomicLong formerSetbacks = new AtomicLong();
 
     /** No later shard gets a number up to this one, so none finds the record or the notes of another. */
     private volatile int lastNumber;
@@ -104,7 +105,7 @@ public final class PsyncCopier implements SourceCopier {
     }
 
     private void begin(ShardNumbers numbers) {
-        formerSetbacks = setbacks() + 1; // a restart of all shards counts too
+        formerSetbacks.set(setbacks() + 1); // a restart of all shards counts too
         all.clear();
         Custody fresh = new Custody();
         numbers.shards()
@@ -168,7 +169,7 @@ public final class PsyncCopier implements SourceCopier {
     /** Removes a copy that has stopped. */
     void remove(ShardCopy copy) {
         copy.release();
-        formerSetbacks += copy.setbacks();
+        formerSetbacks.addAndGet(copy.setbacks());
         all.remove(copy);
         removeSpool(spoolOf(copy.number()));
         custody.leave(copy.number());
@@ -226,7 +227,8 @@ public final class PsyncCopier implements SourceCopier {
 
     @Override
     public long setbacks() {
-        return formerSetbacks + all.stream().mapToLong(ShardCopy::setbacks).sum();
+        return formerSetbacks.get()
+                + all.stream().mapToLong(ShardCopy::setbacks).sum();
     }
 
     @Override

@@ -102,7 +102,7 @@ final class ShardFullCopy implements AutoCloseable {
                 context.leftOut());
         KeyList before = formerKeys();
         // An empty target will have no keys to remove.
-        boolean isEmpty = before != null && before.isComplete()
+        boolean isEmpty = (before != null && before.isComplete())
                 ? before.isEmpty()
                 : session.sweep().findsNothing();
         // The only shard of a source finds its keys with one scan, and needs no list.

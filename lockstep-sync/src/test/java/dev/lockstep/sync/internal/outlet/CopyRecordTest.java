@@ -48,9 +48,9 @@ class CopyRecordTest {
 
     @Test
     void aLaterFormatIsRefusedAndSaysSo() {
-        assertThatThrownBy(() -> CopyRecord.of(hash("format", "3", "1", "who knows"), OwnKeys.UNNAMED))
+        assertThatThrownBy(() -> CopyRecord.of(hash("format", "4", "1", "who knows"), OwnKeys.UNNAMED))
                 .isInstanceOf(OperatorNeededException.class)
-                .hasMessageContaining("have format 3; this version knows up to 2");
+                .hasMessageContaining("have format 4; this version knows up to 3");
         assertThatThrownBy(() -> CopyRecord.of(hash("source", "nonsense"), OwnKeys.UNNAMED))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("source=\"nonsense\"");
