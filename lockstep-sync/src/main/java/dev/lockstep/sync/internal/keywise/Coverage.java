@@ -4,18 +4,22 @@ import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.keywise.CommandCounts.Unreported;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.NodeAddress;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 
 /**
- * Marks each key that the source reports as changed. If a report may be missing, asks for a round over all keys. It serves one session,
- * and is confined to one thread.
+ * Marks each key that the source reports as changed. If a report may be missing, asks for a round over all keys. It serves one worker
+ * in one session, and is confined to its thread.
  */
 final class Coverage implements AutoCloseable {
 
@@ -38,42 +42,60 @@ final class Coverage implements AutoCloseable {
     private final SilentlyChangingKeys silentKeys;
     private final RoundPlan plan;
     private final ChangeDetection.Kind kind;
-    private final List<NodeFeeds> feeds = new ArrayList<>();
+    private final ServerAccess access;
+    private final Map<Primary, NodeFeeds> feeds = new LinkedHashMap<>();
     private final boolean certain;
-    private List<CommandCounts> counts = List.of();
+    private final Map<Primary, CommandCounts> counts = new HashMap<>();
     private Trust trust;
 
     /** @param databases the source's databases of which the target may have keys; the session adds to them */
     Coverage(
             SourcePrimaries source,
             ChangeDetection detection,
-            KeywiseCopier.Setup setup,
-            Marks marks,
+            ServerAccess access,
+            Share share,
             SilentlyChangingKeys silentKeys,
             RoundPlan plan,
             Set<Integer> databases) {
         this.source = source;
         this.databases = databases;
-        this.selection = setup.context().selection().atSource();
-        this.marks = marks;
+        this.selection = share.selection().atSource();
+        this.marks = share.marks();
+        this.access = access;
         this.silentKeys = silentKeys;
         this.plan = plan;
         this.kind = detection.kind();
         this.certain = detection.certain();
         this.trust =
                 kind == ChangeDetection.Kind.NONE ? Trust.NONE : detection.certain() ? Trust.TRUSTED : Trust.UNPROVEN;
-        for (NodeAddress node : kind == ChangeDetection.Kind.NONE ? List.<NodeAddress>of() : source.addresses()) {
-            feeds.add(new NodeFeeds(listener -> kind.open(setup.source(), node, listener), marks, flushes, selection));
+    }
+
+    /** Begins to follow the primaries that have got some of the slots, and stops following those that the source has left. */
+    private void followPrimaries() {
+        for (Primary primary : kind == ChangeDetection.Kind.NONE ? List.<Primary>of() : source.all()) {
+            feeds.computeIfAbsent(
+                    primary,
+                    same -> new NodeFeeds(
+                            listener -> kind.open(access, primary.address(), listener), marks, flushes, selection));
+        }
+        if (feeds.size() > source.all().size() || counts.size() > source.all().size()) {
+            for (Primary primary : List.copyOf(feeds.keySet())) {
+                if (!source.all().contains(primary)) {
+                    Objects.requireNonNull(feeds.remove(primary)).close();
+                }
+            }
+            counts.keySet().retainAll(source.all());
         }
     }
 
     /** Replaces broken feeds, and requests a round if reports may be missing. */
     void repairFeeds() throws RetryLaterException, InterruptedException {
+        followPrimaries();
         if (flushes.advance() && !flushesSparedCopiedDatabases()) {
             plan.noteFlush();
         }
         boolean gap = false;
-        for (NodeFeeds node : feeds) {
+        for (NodeFeeds node : feeds.values()) {
             gap |= node.repair();
         }
         if (marks.takeGap() || gap) {
@@ -101,23 +123,29 @@ final class Coverage implements AutoCloseable {
 
     /** Call it each second, after {@link #readCounters} has shown that the primaries answer. */
     void pingFeeds() {
-        feeds.forEach(NodeFeeds::ping);
+        feeds.values().forEach(NodeFeeds::ping);
     }
 
     /** Reads the source's command counts, and marks the keys that they put in doubt. Returns whether functions may have changed. */
     boolean readCounters() throws RetryLaterException, InterruptedException {
+        if (!counts.keySet().containsAll(source.all())) {
+            repairFeeds(); // its feeds must be open before the round that a new primary causes
+        }
         if (kind == ChangeDetection.Kind.EVENTS
                 && certain
                 && !source.askAll(ChangeDetection.GET_SETTING).stream().allMatch(ChangeDetection::sendsAllEvents)) {
             throw new RetryLaterException("the source's notify-keyspace-events does not hold E and A any more");
         }
-        List<CommandCounts> before = counts;
-        counts = source.askAll(CommandCounts.INFO).stream()
-                .map(CommandCounts::of)
-                .toList();
+        List<Reply> infos = source.askAll(CommandCounts.INFO);
         Set<Unreported> unreported = new HashSet<>();
-        for (int i = 0; i < before.size(); i++) {
-            unreported.addAll(counts.get(i).since(before.get(i), kind));
+        for (int i = 0; i < infos.size(); i++) {
+            CommandCounts now = CommandCounts.of(infos.get(i));
+            CommandCounts before = counts.put(source.all().get(i), now);
+            if (before != null) {
+                unreported.addAll(now.since(before, kind));
+            } else if (kind != ChangeDetection.Kind.NONE) {
+                unreported.add(Unreported.EVERYTHING);
+            }
         }
         if (unreported.contains(Unreported.EVERYTHING)) {
             plan.noteGap();
@@ -139,14 +167,14 @@ final class Coverage implements AutoCloseable {
     }
 
     private void awaitFence() throws InterruptedException {
-        feeds.forEach(NodeFeeds::beginFence);
-        for (NodeFeeds node : feeds) {
+        feeds.values().forEach(NodeFeeds::beginFence);
+        for (NodeFeeds node : feeds.values()) {
             node.awaitFence();
         }
     }
 
     /** Tells other threads how the copy learns of changes. */
-    void report(KeywiseProgress progress) {
+    void report(KeywiseProgress.Part progress) {
         progress.detects(
                 areFeedsTrusted() ? kind : ChangeDetection.Kind.NONE,
                 provablySeesAllChanges() && silentKeys.isComplete());
@@ -159,7 +187,7 @@ final class Coverage implements AutoCloseable {
 
     /** Whether feeds and command counts together reveal every change. If not, only a round does. */
     boolean seesAllChanges() {
-        return areFeedsTrusted() && counts.stream().allMatch(CommandCounts::areKnown);
+        return areFeedsTrusted() && counts.values().stream().allMatch(CommandCounts::areKnown);
     }
 
     /** As {@link #seesAllChanges}, and the source's settings confirm it. Otherwise events may be on for some commands only. */
@@ -174,7 +202,7 @@ final class Coverage implements AutoCloseable {
     boolean canAuditFeeds() {
         return trust != Trust.NONE
                 && plan.hasCompleted(plan.afterGapOrFlush())
-                && counts.stream().allMatch(CommandCounts::areKnown);
+                && counts.values().stream().allMatch(CommandCounts::areKnown);
     }
 
     void distrustFeeds() {
@@ -183,13 +211,13 @@ final class Coverage implements AutoCloseable {
 
     /** Call it when a complete round has found no unreported change. It trusts the feeds if every primary has reported some key. */
     void trustFeeds() {
-        if (trust == Trust.UNPROVEN && feeds.stream().allMatch(NodeFeeds::hasReportedKeys)) {
+        if (trust == Trust.UNPROVEN && feeds.values().stream().allMatch(NodeFeeds::hasReportedKeys)) {
             trust = Trust.TRUSTED;
         }
     }
 
     @Override
     public void close() {
-        feeds.forEach(NodeFeeds::close);
+        feeds.values().forEach(NodeFeeds::close);
     }
 }

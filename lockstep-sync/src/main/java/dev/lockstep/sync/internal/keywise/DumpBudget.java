@@ -5,7 +5,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/** The share of each primary's time that reading large keys again may take. Pure; confined to one thread. */
+/** The share of each primary's time that reading large keys again may take. Pure; thread-safe. */
 final class DumpBudget {
 
     /* A read is allowed by an estimate, and paid afterwards by the time that it took. So a key of any size gets its turn, and a wrong
@@ -32,14 +32,14 @@ final class DumpBudget {
     }
 
     /** When the shard's latest rest has ended or will end, but not further back than it can save. */
-    long restsUntil(String shard, long now) {
+    synchronized long restsUntil(String shard, long now) {
         long earliest = now - MOST_SAVED;
         long until = restsUntil.getOrDefault(shard, earliest);
         return until - earliest < 0 ? earliest : until;
     }
 
     /** @param began when the read was admitted */
-    void pay(String shard, long workNanos, long began) {
+    synchronized void pay(String shard, long workNanos, long began) {
         restsUntil.put(shard, restsUntil(shard, began) + DumpCost.restNanos(workNanos));
     }
 }

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.keywise;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.SharedLibraries;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.server.Reply;
@@ -11,19 +12,53 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.ErrorCode;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.IdentityHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.function.Consumer;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
 
-/** Makes the target's libraries of functions equal to the source's. No feed reports their changes. */
+/** Makes the target's libraries of functions equal to the source's. No feed reports their changes. Thread-safe. */
 final class FunctionCopy {
 
     private static final CommandWords LIST = CommandWords.of("FUNCTION", "LIST", "WITHCODE");
 
-    private FunctionCopy() {}
+    private final List<Share> shares;
+    private final CopyContext context;
 
-    /** @param leftOut receives a warning if the source does not show its libraries */
-    static void run(SourcePrimaries source, TargetNodes target, Consumer<String> leftOut)
+    /** One worker at a time changes the target's libraries. */
+    private final ReentrantLock lock = new ReentrantLock();
+
+    /** What each worker has last seen at its primaries. Guarded by the lock. */
+    private final Map<Share, Map<String, byte[]>> seen = new IdentityHashMap<>();
+
+    FunctionCopy(List<Share> shares, CopyContext context) {
+        this.shares = shares;
+        this.context = context;
+    }
+
+    /** Reads the libraries at one worker's primaries. The target gets those of all workers, once each has read its own. */
+    void run(Share share, SourcePrimaries source, TargetNodes target) throws RetryLaterException, InterruptedException {
+        if (!context.selection().hasSourceSlot(0)) {
+            return; // another member copies them
+        }
+        Map<String, byte[]> own = read(source);
+        lock.lockInterruptibly();
+        try {
+            seen.compute(share, (same, before) -> own);
+            if (seen.size() == shares.size()) {
+                Map<String, byte[]> wanted = new TreeMap<>();
+                shares.forEach(each -> seen.getOrDefault(each, Map.of()).forEach(wanted::putIfAbsent));
+                write(target, wanted);
+            }
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Null if the source does not show its libraries. */
+    private @Nullable Map<String, byte[]> read(SourcePrimaries source)
             throws RetryLaterException, InterruptedException {
         Map<String, byte[]> wanted = new TreeMap<>();
         for (Reply reply : source.askAll(LIST)) {
@@ -32,13 +67,20 @@ final class FunctionCopy {
                     throw new RetryLaterException("the source answered FUNCTION LIST with: " + failure.text());
                 }
                 if (failure.is(ErrorCode.NOPERM)) {
-                    leftOut.accept("Libraries of functions are not copied, because the source's user may not list them."
-                            + " If the source has any, grant +function|list");
+                    context.leftOut()
+                            .accept(
+                                    "Libraries of functions are not copied, because the source's user may not list them."
+                                            + " If the source has any, grant +function|list");
                 }
-                return;
+                return null;
             }
             libraries(reply).forEach(wanted::putIfAbsent);
         }
+        return wanted;
+    }
+
+    private static void write(TargetNodes target, Map<String, byte[]> wanted)
+            throws RetryLaterException, InterruptedException {
         for (ServerConnection node : target.connections()) {
             // A target that lacks FUNCTION is an error only if the source has libraries.
             Map<String, byte[]> present = libraries(wanted.isEmpty() ? node.askOrError(LIST) : node.ask(LIST));

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Decides which keys are too large for how often they change, and names each once. Pure; confined to one thread. */
+/** Decides which keys are too large for how often they change, and names each once. Pure; thread-safe. */
 final class HotKeys {
 
     /* All large keys of a primary wait for each other. So a key is named only if it causes a good part of the wait itself. If many
@@ -31,8 +31,7 @@ final class HotKeys {
      * @param restedNanos for how long the change had to wait for the end of a rest
      * @param lagNanos for how long the target lacked the change
      */
-    @Nullable
-    String read(DatabaseKey key, long workNanos, long restedNanos, long lagNanos) {
+    synchronized @Nullable String read(DatabaseKey key, long workNanos, long restedNanos, long lagNanos) {
         if (restedNanos < DumpCost.NOTABLE_REST_NANOS) {
             delayedReads.remove(key);
             return null;

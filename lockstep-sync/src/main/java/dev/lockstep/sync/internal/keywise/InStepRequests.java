@@ -4,9 +4,10 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 
 /**
- * The open requests to be in step, and the round or mark for which each still waits. It serves one session, and is confined to one thread.
+ * The open requests to be in step, and the round or mark for which each still waits. It serves one worker in one session, and is confined to its thread.
  */
 final class InStepRequests {
 
@@ -25,6 +26,7 @@ final class InStepRequests {
         long round;
         boolean coversFlush;
         long mark = -1;
+        boolean isFulfilled;
 
         Waiting(long round) {
             this.round = round;
@@ -34,17 +36,28 @@ final class InStepRequests {
     private final Set<CompletableFuture<Void>> requests;
     private final RoundPlan plan;
     private final Marks marks;
+    private final Consumer<CompletableFuture<Void>> fulfilled;
     private final IdentityHashMap<CompletableFuture<Void>, Waiting> begun = new IdentityHashMap<>();
 
-    /** @param requests outlive the session; other threads add to them */
-    InStepRequests(Set<CompletableFuture<Void>> requests, RoundPlan plan, Marks marks) {
+    /**
+     * @param requests outlive the session; other threads add to them
+     * @param fulfilled receives each request once, when this worker has done its part
+     */
+    InStepRequests(
+            Set<CompletableFuture<Void>> requests,
+            RoundPlan plan,
+            Marks marks,
+            Consumer<CompletableFuture<Void>> fulfilled) {
+        this.fulfilled = fulfilled;
         this.requests = requests;
         this.plan = plan;
         this.marks = marks;
     }
 
     List<CompletableFuture<Void>> fresh() {
-        return requests.stream().filter(request -> !begun.containsKey(request)).toList();
+        return requests.stream()
+                .filter(request -> !request.isDone() && !begun.containsKey(request))
+                .toList();
     }
 
     /** @param fenced requests that were made before the latest fence began */
@@ -52,8 +65,9 @@ final class InStepRequests {
         fenced.forEach(request -> begun.put(request, new Waiting(plan.requested())));
     }
 
+    /** Whether no request that has begun waits for this worker. */
     boolean isEmpty() {
-        return begun.isEmpty();
+        return begun.values().stream().allMatch(waiting -> waiting.isFulfilled);
     }
 
     /** Whether an {@link Urgent} request is open, also one that has not begun. */
@@ -61,9 +75,12 @@ final class InStepRequests {
         return requests.stream().anyMatch(request -> request instanceof Urgent && !request.isDone());
     }
 
-    /** Completes the requests that are fulfilled. Call it only when the key of each mark that was taken has been copied. */
+    /** Passes on the requests that are fulfilled. Call it only when the key of each mark that was taken has been copied. */
     void complete() {
         begun.forEach((request, waiting) -> {
+            if (waiting.isFulfilled) {
+                return;
+            }
             if (waiting.round < plan.afterGap()) { // the gap may have dropped marks that it waits for
                 waiting.round = plan.afterGap();
                 waiting.coversFlush = false;
@@ -76,7 +93,8 @@ final class InStepRequests {
             if (plan.hasCompleted(waiting.round)) {
                 waiting.mark = waiting.mark < 0 ? marks.latest() : waiting.mark;
                 if (marks.areTaken(waiting.mark)) {
-                    request.complete(null);
+                    waiting.isFulfilled = true;
+                    fulfilled.accept(request);
                 }
             }
         });

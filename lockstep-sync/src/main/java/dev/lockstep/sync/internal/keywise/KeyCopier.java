@@ -74,13 +74,14 @@ final class KeyCopier {
             ValueReader reader,
             ValueWriter writer,
             KeywiseCopier.Setup setup,
+            Share share,
             SilentlyChangingKeys silentKeys,
             ReadPace pace) {
         this.reader = reader;
         this.writer = writer;
         this.context = setup.context();
         this.setup = setup;
-        this.digests = new Digests(setup.heapBytes() / 8, context.newHash());
+        this.digests = new Digests(share.of(setup.heapBytes() / 8), context.newHash());
         this.silentKeys = silentKeys;
         this.pace = pace;
         this.stuck = context.stuckKeys();
@@ -139,6 +140,7 @@ final class KeyCopier {
             }
             List<DatabaseKey> batch = keys.subList(from, to);
             ReadTimes times = large == Large.MEASURE ? new ReadTimes() : null;
+            setup.room().enter(sum);
             try {
                 List<Value> values = reader.read(batch, summaries, times, outcome.unread());
                 // Neither side has these. Tracking names no database, so that is usual in all databases but one.
@@ -151,6 +153,8 @@ final class KeyCopier {
                 }
             } catch (RetryLaterException e) {
                 throw stuck.failed(keys.get(largest), sizes[largest], e);
+            } finally {
+                setup.room().leave(sum);
             }
             batch.forEach(stuck::arrived);
         }

@@ -6,7 +6,6 @@ import dev.lockstep.sync.internal.copier.CopyThread;
 import dev.lockstep.sync.internal.copier.ShardProgress;
 import dev.lockstep.sync.internal.copier.SourceCopier;
 import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.Throttle;
 import dev.lockstep.sync.internal.server.ServerAccess;
@@ -21,17 +20,16 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** The copy key by key of a whole source, on one thread. */
+/** The copy key by key of a whole source, or of a member's share of it. */
 public final class KeywiseCopier extends CopyThread implements SourceCopier {
 
-    /* One thread reads and writes for all shards. So the values of a key arrive in the source's order, wherever its slot moves. Each
-     * session begins with a round. */
-
-    private static final long MOST_MARK_BYTES = 256L << 20;
+    /* Each slot has one worker, which reads and writes all its keys. So the values of a key arrive in the source's order, wherever its
+     * slot moves. Each session begins with a round. */
 
     /** A caller of {@link #inStep} with a shorter bound is taken to be polling. */
     private static final Duration POLLING_BOUND = Duration.ofSeconds(1);
@@ -44,10 +42,11 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     }
 
     /**
-     * What all sessions share.
+     * What all sessions and workers share.
      *
      * @param throttle limits the reads, and so the writes
-     * @param heapBytes the size of the heap; the marks, the digests and single values may each take a share
+     * @param heapBytes the size of the heap; the marks, the digests and single values may each take a part
+     * @param feedsMissedChange whether a round has found a change that no feed reported
      */
     record Setup(
             ServerAccess source,
@@ -56,14 +55,17 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
             long heapBytes,
             KeywiseProgress progress,
             DumpBudget budget,
-            HotKeys hotKeys) {}
+            HotKeys hotKeys,
+            List<Share> shares,
+            ValueRoom room,
+            AtomicBoolean feedsMissedChange) {}
 
     private final Setup setup;
     private final Consumer<ChangeDetection> announce;
-    private final Marks marks;
+
     private final Set<CompletableFuture<Void>> requests = ConcurrentHashMap.newKeySet();
     private volatile @Nullable RuntimeException endedWith;
-    private boolean feedsMissedChange;
+
     private ChangeDetection.@Nullable Kind announced;
     private long liveSessions;
 
@@ -75,20 +77,24 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
             ServerAccess source, CopyContext context, CopyEvents events, Consumer<ChangeDetection> announce) {
         super("lockstep-copy-keywise", "The source");
         long heapBytes = Runtime.getRuntime().maxMemory();
-        this.marks = new Marks(Math.min(MOST_MARK_BYTES, heapBytes / 8), context::now);
+        List<Share> shares = Share.deal(
+                context.selection(), source.isSharded() ? source.shards() : List.of(), heapBytes, context::now);
         this.setup = new Setup(
                 source,
                 context,
                 context.options().newThrottle(context::now),
                 heapBytes,
-                new KeywiseProgress(source, marks, context::now, events),
+                new KeywiseProgress(source, context.selection(), shares, context::now, events),
                 new DumpBudget(),
-                new HotKeys());
+                new HotKeys(),
+                shares,
+                new ValueRoom(heapBytes),
+                new AtomicBoolean());
         this.announce = announce;
     }
 
     /**
-     * Completes, on the copy's thread, when the target holds all that was written to the source before this call. It survives retries, has
+     * Completes, on a thread of the copy, when the target holds all that was written to the source before this call. It survives retries, has
      * no time limit, and fails if the copy ends. Thread-safe.
      *
      * <p>It is for a caller who has paused or stopped the source's writes: until it completes or is cancelled, large keys do not rest.
@@ -109,7 +115,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
 
     private CompletableFuture<Void> ask(CompletableFuture<Void> request) {
         requests.add(request);
-        marks.wake();
+        setup.shares().forEach(share -> share.marks().wake());
         RuntimeException why = endedWith;
         if (why != null) {
             request.completeExceptionally(why);
@@ -152,14 +158,16 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
             connectAndCopy();
         } catch (RetryLaterException | DivergenceException e) {
             if (!isStopped()) {
-                setup.progress().phase(ShardRecord.Phase.DIVERGED, null);
+                setup.progress().setback();
             }
             throw new RetryLaterException(String.valueOf(e.getMessage()));
         }
     }
 
     private void connectAndCopy() throws RetryLaterException, InterruptedException {
-        try (SourcePrimaries source = new SourcePrimaries(setup.source());
+        List<KeywiseSession> sessions = new ArrayList<>();
+        try (SourcePrimaries source = new SourcePrimaries(
+                        setup.source(), setup.context().selection().slots());
                 TargetNodes target = setup.context().connect()) {
             source.connect();
             ChangeDetection detection = ChangeDetection.offeredBy(setup.source(), source.addresses());
@@ -168,17 +176,46 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
                 announce.accept(detection);
             }
             setup.context().wipe().runIfDue(target);
-            marks.dropAll();
-            KeywiseSession session = new KeywiseSession(setup, source, target, detection, marks, requests);
-            try (session) {
-                if (feedsMissedChange) {
-                    session.distrustFeeds();
+            Crew crew = new Crew(setup, target);
+            try {
+                for (Share share : setup.shares()) {
+                    share.marks().dropAll();
+                    sessions.add(
+                            crew.size() == 1
+                                    ? new KeywiseSession(setup, crew, share, source, target, detection, requests)
+                                    : connect(
+                                            crew,
+                                            share,
+                                            sessions.isEmpty()
+                                                    ? target
+                                                    : setup.context().connect(),
+                                            detection));
                 }
-                session.run();
+                source.check();
+                crew.begin(source);
+                if (crew.size() > 1) {
+                    source.close();
+                }
+                crew.run(sessions);
             } finally {
-                feedsMissedChange |= session.hasFoundUnreportedChange();
-                liveSessions += session.hasBeenLive() ? 1 : 0;
+                sessions.forEach(KeywiseSession::close);
+                liveSessions += crew.isLive() ? 1 : 0;
             }
+        }
+    }
+
+    /** @param target is closed with the session, or if that cannot be made */
+    private KeywiseSession connect(Crew crew, Share share, TargetNodes target, ChangeDetection detection)
+            throws RetryLaterException, InterruptedException {
+        SourcePrimaries source =
+                new SourcePrimaries(setup.source(), share.selection().slots());
+        try {
+            source.connect();
+            return new KeywiseSession(setup, crew, share, source, target, detection, requests);
+        } catch (RetryLaterException | InterruptedException | RuntimeException e) {
+            source.close();
+            target.close();
+            throw e;
         }
     }
 
@@ -208,7 +245,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
 
     @Override
     public int numberOf(String shard) {
-        return KeywiseRecords.SHARD_NUMBER;
+        return KeywiseRecords.numberOf(setup.context().options().member);
     }
 
     @Override

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.keywise;
 
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.LossGuard;
@@ -9,33 +10,52 @@ import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.Deployment;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 
-/** Writes the records that the target keeps of a copy key by key, in the form that all releases read. Confined to one thread. */
+/** Writes the records that the target keeps of a copy key by key, in the form that all releases read. Serves one session. */
 final class KeywiseRecords {
 
     /* Each source shard gets a record that says DIVERGED. So a later copy by PSYNC begins with a full copy, also in an older
      * release. The record names the shard's history, by which a restarted copy knows its source and a circle is found.
      *
      * The copy itself has record 0, with the canaries and the true phase. It names no history and no slots, so no release takes it
-     * for the record of a shard. Nothing is resumed from it: each session begins with a round. */
-
-    /** The number of the record that has the phase and the canaries. */
-    static final int SHARD_NUMBER = LossGuard.ALL_SHARDS;
+     * for the record of a shard. Nothing is resumed from it: each session begins with a round.
+     *
+     * A member has the same records, under the numbers that it owns: first its own, then those of the shards that it reads. */
 
     private static final String NO_HISTORY = "0".repeat(39) + "k";
 
-    private final TargetNodes target;
-    private final TargetStore store;
     private final CopyContext context;
+    private final Deployment source;
+    private final Member member;
     private final ShardRecord own;
 
-    KeywiseRecords(TargetNodes target, TargetStore store, CopyContext context) {
-        this.target = target;
-        this.store = store;
+    /** By the numbers of the shards. Written before the workers start. */
+    private final Map<Integer, String> runIds = new TreeMap<>();
+
+    KeywiseRecords(CopyContext context, Deployment source) {
         this.context = context;
-        this.own = record(SHARD_NUMBER, ShardRecord.Phase.COPY, NO_HISTORY);
+        this.source = source;
+        this.member = context.options().member;
+        this.own = record(number(), ShardRecord.Phase.COPY, NO_HISTORY);
+    }
+
+    /** The number of the record that has the phase and the canaries. */
+    static int numberOf(Member member) {
+        return member.isOnly() ? LossGuard.ALL_SHARDS : member.index() + 1;
+    }
+
+    int number() {
+        return numberOf(member);
+    }
+
+    /** @param index of a primary among those that the session begins with */
+    int numberOfPrimary(int index) {
+        return number() + (index + 1) * member.count();
     }
 
     private ShardRecord record(int shardNumber, ShardRecord.Phase phase, String history) {
@@ -44,15 +64,19 @@ final class KeywiseRecords {
     }
 
     /** Must precede the session's first write. It waits until the target's replicas have the records too. */
-    void begin(SourcePrimaries source) throws RetryLaterException, InterruptedException {
-        List<Reply> infos = source.askAll(CommandWords.of("INFO", "replication"));
+    void begin(SourcePrimaries primaries, TargetNodes target, TargetStore store)
+            throws RetryLaterException, InterruptedException {
+        List<Reply> infos = primaries.askAll(CommandWords.of("INFO", "replication"));
         for (int i = 0; i < infos.size(); i++) {
             String history = infos.get(i).info().field("master_replid");
-            store.write(record(i + 1, ShardRecord.Phase.DIVERGED, Objects.requireNonNullElse(history, NO_HISTORY)));
+            store.write(record(
+                    numberOfPrimary(i), ShardRecord.Phase.DIVERGED, Objects.requireNonNullElse(history, NO_HISTORY)));
+            runIds.put(numberOfPrimary(i), primaries.all().get(i).runId());
         }
         for (ShardRecord former : store.storedRecord().shards()) {
-            if (former.shardNumber() > infos.size()) {
-                store.forget(former.shardNumber());
+            int number = former.shardNumber();
+            if (member.owns(number) && number != number() && !runIds.containsKey(number)) {
+                store.forget(number);
             }
         }
         store.watch(own).write();
@@ -60,8 +84,11 @@ final class KeywiseRecords {
         ReplicaWait.by(target, context).await();
     }
 
-    /** A round has ended, so the target holds the source's keys. */
-    void live() throws RetryLaterException, InterruptedException {
+    /** Each worker has ended a round, so the target holds the source's keys. Must precede the report that the copy is live. */
+    void live(TargetNodes target) throws RetryLaterException, InterruptedException {
+        TargetStore store = new TargetStore(target);
+        store.watch(own);
         store.write(own.in(ShardRecord.Phase.LIVE));
+        new LossGuard(context, store, number()).arm(source, runIds);
     }
 }

@@ -3,11 +3,8 @@ package dev.lockstep.sync.internal.keywise;
 import dev.lockstep.sync.internal.apply.ValueWriter;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.CopyNotes;
-import dev.lockstep.sync.internal.outlet.Evictions;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.List;
@@ -19,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
-/** One session of a copy key by key: from connecting to both sides to the next failure. Confined to one thread. */
+/** One worker's part in a session of a copy key by key: from connecting to both sides to the next failure. Confined to one thread. */
 final class KeywiseSession implements AutoCloseable {
 
     /* Each turn copies some marked keys and then gives the round, if there is one, as much time, so neither starves the other. The
@@ -32,7 +29,7 @@ final class KeywiseSession implements AutoCloseable {
     /** After a small batch the session waits so long for more marks, which spares the source round trips and repeated reads. */
     private static final long GATHER_MILLIS = 5;
 
-    /** A round that only checks the feeds reads a key in this time. */
+    /** The rounds that only check the feeds read a key in this time, all workers together. */
     private static final long AUDIT_KEY = SECOND / 1_000;
 
     private static final long AUDIT_STEP = SECOND / 10;
@@ -43,15 +40,15 @@ final class KeywiseSession implements AutoCloseable {
     private final TargetNodes target;
     private final Marks marks;
     private final RoundPlan plan = new RoundPlan();
-    private final TargetStore store;
-    private final Evictions evictions;
+    private final Share share;
+    private final Crew crew;
+    private final KeywiseProgress.Part progress;
     private final ReadPace pace;
     private final ValueReader reader;
-    private final ValueWriter writer;
+
     private final KeyCopier copier;
     private final MarkedKeysCopy markedKeys;
-    private final SourceKeyChecks keyChecks;
-    private final KeywiseRecords records;
+
     private final Coverage coverage;
     private final InStepRequests inStepRequests;
 
@@ -68,68 +65,74 @@ final class KeywiseSession implements AutoCloseable {
 
     private long steppedAt;
     private long polledAt;
-    private boolean foundUnreportedChange;
-    private boolean wasLiveBefore;
+    private boolean distrustsFeeds;
+
+    /** Whether its first round has ended. */
     private boolean live;
 
     KeywiseSession(
             KeywiseCopier.Setup setup,
+            Crew crew,
+            Share share,
             SourcePrimaries source,
             TargetNodes target,
             ChangeDetection detection,
-            Marks marks,
             Set<CompletableFuture<Void>> requests) {
         this.setup = setup;
         this.context = setup.context();
         this.source = source;
         this.target = target;
-        this.marks = marks;
-        this.store = new TargetStore(target);
-        this.evictions = new Evictions(target, new CopyNotes(store, KeywiseRecords.SHARD_NUMBER));
+        this.crew = crew;
+        this.share = share;
+        this.marks = share.marks();
+        this.progress = setup.progress().of(share);
         this.pace = new ReadPace(
                 setup.throttle(),
                 context.options().keysPerSecond > 0 || context.options().bytesPerSecond > 0,
                 source.distance().max(target.distance()));
         this.reader = new ValueReader(source);
-        SilentlyChangingKeys silentKeys = new SilentlyChangingKeys(setup.heapBytes() / 32, context.newHash());
-        this.writer = new ValueWriter(target, context);
-        this.copier = new KeyCopier(reader, writer, setup, silentKeys, pace);
+        SilentlyChangingKeys silentKeys = new SilentlyChangingKeys(share.of(setup.heapBytes() / 32), context.newHash());
+
+        this.copier = new KeyCopier(reader, new ValueWriter(target, context), setup, share, silentKeys, pace);
         this.markedKeys = new MarkedKeysCopy(source, copier, setup, marks, databases);
-        this.keyChecks = new SourceKeyChecks(source, reader, target, store, setup);
-        this.records = new KeywiseRecords(target, store, context);
-        this.coverage = new Coverage(source, detection, setup, marks, silentKeys, plan, databases);
-        this.inStepRequests = new InStepRequests(requests, plan, marks);
+
+        this.coverage = new Coverage(source, detection, setup.source(), share, silentKeys, plan, databases);
+        this.inStepRequests = new InStepRequests(requests, plan, marks, crew::fulfilled);
+    }
+
+    /** What the worker checks before each turn, besides its own connections. */
+    interface Check {
+        void run(long now) throws RetryLaterException;
     }
 
     /** Ends only by an exception. */
-    void run() throws RetryLaterException, InterruptedException {
-        evictions.awaitEnd();
-        wasLiveBefore = keyChecks.check();
-        evictions.begin();
-        records.begin(source);
-        writer.removeLeftovers(slot -> true);
+    void run(Check check) throws RetryLaterException, InterruptedException {
+        followDistrust();
         coverage.repairFeeds();
         pollSource();
         lastRoundBeganAt = context.now();
         report();
         while (!Thread.interrupted()) {
+            check.run(context.now());
+            followDistrust();
             turn();
         }
         throw new InterruptedException();
     }
 
-    /** Whether this session has come as far as following the source. */
-    boolean hasBeenLive() {
-        return live;
+    void reportSetback() {
+        progress.phase(ShardRecord.Phase.DIVERGED, null);
     }
 
-    /** Relies on rounds alone, because the feeds missed a change in an earlier session. */
-    void distrustFeeds() {
-        coverage.distrustFeeds();
-    }
-
-    boolean hasFoundUnreportedChange() {
-        return foundUnreportedChange;
+    /** Relies on rounds alone once the feeds have missed a change, for any worker and in any session. */
+    private void followDistrust() {
+        if (!distrustsFeeds && setup.feedsMissedChange().get()) {
+            distrustsFeeds = true;
+            if (coverage.areFeedsTrusted()) {
+                plan.noteGap();
+            }
+            coverage.distrustFeeds();
+        }
     }
 
     private void turn() throws RetryLaterException, InterruptedException {
@@ -137,8 +140,7 @@ final class KeywiseSession implements AutoCloseable {
         context.ownership().check();
         target.check();
         source.check();
-        evictions.poll(began);
-        store.pollCanaries(began);
+
         if (began - polledAt >= SECOND) {
             polledAt = began;
             pollSource();
@@ -180,7 +182,7 @@ final class KeywiseSession implements AutoCloseable {
     private void pollSource() throws RetryLaterException, InterruptedException {
         source.readSlots();
         if (coverage.readCounters()) {
-            FunctionCopy.run(source, target, context.leftOut());
+            crew.functions().run(share, source, target);
         }
     }
 
@@ -218,10 +220,11 @@ final class KeywiseSession implements AutoCloseable {
         }
         Round current = round;
         boolean slow = isAuditOnly();
-        if (current == null || (slow && (urgent || now - steppedAt < AUDIT_STEP))) {
+        long auditKey = AUDIT_KEY * crew.size();
+        if (current == null || (slow && (urgent || now - steppedAt < Math.max(AUDIT_STEP, auditKey)))) {
             return false;
         }
-        long most = slow ? Math.min(pace.batch(), Math.min(SECOND, now - steppedAt) / AUDIT_KEY) : pace.batch();
+        long most = slow ? Math.min(pace.batch(), Math.min(SECOND, now - steppedAt) / auditKey) : pace.batch();
         steppedAt = now;
         List<DatabaseKey> keys = current.next((int) most);
         keys.forEach(key -> databases.add(key.database()));
@@ -253,12 +256,18 @@ final class KeywiseSession implements AutoCloseable {
     }
 
     private void beginRound() throws RetryLaterException, InterruptedException {
+        if (!source.unneeded().isEmpty()) {
+            coverage.fence(); // their last reports still count
+            pollSource();
+            source.unneeded().forEach(source::leave);
+            coverage.repairFeeds();
+        }
         roundWasRequested = plan.hasOpenRequest();
         roundAudits = coverage.canAuditFeeds();
         roundBeganAt = context.now();
         plan.begin();
-        FunctionCopy.run(source, target, context.leftOut());
-        round = new Round(source, reader, target, context.selection(), pace, databases);
+        crew.functions().run(share, source, target);
+        round = new Round(source, reader, target, share.selection(), pace, databases);
     }
 
     /** Checks that the feeds have reported the changes that a round has just found. No mark has been taken since it found them. */
@@ -275,8 +284,9 @@ final class KeywiseSession implements AutoCloseable {
         if (roundAudits && unreported.isPresent()) {
             roundAudits = false;
             if (coverage.areFeedsTrusted()) {
-                foundUnreportedChange = true;
-                setup.progress().unreportedChange(unreported.get());
+                if (!setup.feedsMissedChange().getAndSet(true)) {
+                    setup.progress().unreportedChange(unreported.get());
+                }
                 plan.noteGap();
             }
             coverage.distrustFeeds();
@@ -293,26 +303,28 @@ final class KeywiseSession implements AutoCloseable {
             coverage.trustFeeds();
         }
         if (!live) {
-            records.live();
-            keyChecks.armLossGuard();
+            crew.firstRoundEnded(target);
             live = true;
         }
     }
 
     private void report() {
-        ShardRecord.Phase behind = wasLiveBefore || live ? ShardRecord.Phase.CATCH_UP : ShardRecord.Phase.COPY;
-        coverage.report(setup.progress());
-        setup.progress()
-                .phase(
-                        plan.isCaughtUp() ? ShardRecord.Phase.LIVE : behind,
-                        coverage.areFeedsTrusted() ? null : lastRoundBeganAt);
+        ShardRecord.Phase behind = crew.hasBeenLive() ? ShardRecord.Phase.CATCH_UP : ShardRecord.Phase.COPY;
+        coverage.report(progress);
+        progress.phase(
+                plan.isCaughtUp() ? ShardRecord.Phase.LIVE : behind,
+                coverage.areFeedsTrusted() ? null : lastRoundBeganAt);
         if (plan.isCaughtUp()) {
             marks.caughtUp();
         }
     }
 
+    /** Closes its connections too. */
     @Override
     public void close() {
-        coverage.close();
+        try (source;
+                target) {
+            coverage.close();
+        }
     }
 }

@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BiPredicate;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
@@ -78,6 +79,8 @@ final class Marks {
     }
 
     private final long mostBytes;
+    private final long ownBytes;
+    private final LongAdder bytesOfAll;
     private final LongSupplier clock;
     private final Map<DatabaseKey, Mark> waiting = new LinkedHashMap<>();
 
@@ -99,6 +102,17 @@ final class Marks {
 
     /** @param clock monotonic nanoseconds */
     Marks(long mostBytes, LongSupplier clock) {
+        this(mostBytes, new LongAdder(), 1, clock);
+    }
+
+    /**
+     * The marks of one of several workers. They may have more than their fraction of the bound while the others have less.
+     *
+     * @param bytesOfAll counts for all workers
+     */
+    Marks(long mostBytes, LongAdder bytesOfAll, double fraction, LongSupplier clock) {
+        this.bytesOfAll = bytesOfAll;
+        this.ownBytes = (long) (mostBytes * fraction);
         this.mostBytes = mostBytes;
         this.clock = clock;
     }
@@ -151,7 +165,8 @@ final class Marks {
     private void account(@Nullable Mark removed, @Nullable Mark added) {
         waitingBytes += weight(added) - weight(removed);
         heapBytes += heap(added) - heap(removed);
-        if (heapBytes > mostBytes) {
+        bytesOfAll.add(heap(added) - heap(removed));
+        if (heapBytes > ownBytes && bytesOfAll.sum() > mostBytes) {
             dropAll();
         }
     }
@@ -174,6 +189,7 @@ final class Marks {
         postponed.clear();
         resting.clear();
         waitingBytes = 0;
+        bytesOfAll.add(-heapBytes);
         heapBytes = 0;
         gap = true;
         wake();

@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.server.ChangeFeed;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
@@ -159,6 +160,7 @@ final class NodeFeeds implements AutoCloseable {
             reportedKeys = true;
             flushes.written(key);
             if ((database == Marks.ANY_DATABASE || selection.hasDatabase(database))
+                    && (selection.share() == null || selection.hasSourceSlot(KeySlot.of(key)))
                     && selection.keys().matchesRealName(key)) {
                 marks.add(DatabaseKey.of(database, key));
             }

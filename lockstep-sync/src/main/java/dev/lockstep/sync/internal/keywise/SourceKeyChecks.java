@@ -16,7 +16,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.stream.IntStream;
 
 /** Keeps a source that is empty, or has come back without its data, from emptying the target. Confined to one thread. */
@@ -28,23 +27,25 @@ final class SourceKeyChecks {
     private final ValueReader reader;
     private final TargetNodes target;
     private final TargetStore store;
+    private final KeywiseRecords records;
     private final KeywiseCopier.Setup setup;
     private final CopyContext context;
     private final LossGuard guard;
 
     SourceKeyChecks(
             SourcePrimaries source,
-            ValueReader reader,
             TargetNodes target,
             TargetStore store,
+            KeywiseRecords records,
             KeywiseCopier.Setup setup) {
         this.source = source;
-        this.reader = reader;
+        this.reader = new ValueReader(source);
+        this.records = records;
         this.target = target;
         this.store = store;
         this.setup = setup;
         this.context = setup.context();
-        this.guard = new LossGuard(context, store, LossGuard.ALL_SHARDS);
+        this.guard = new LossGuard(context, store, records.number());
     }
 
     /**
@@ -62,7 +63,11 @@ final class SourceKeyChecks {
         for (Primary primary : source.all()) {
             if (primary.runId().isEmpty() || !runIdsWhenLive.contains(primary.runId())) {
                 if (guarded) {
-                    guard.check(source.all().indexOf(primary) + 1, "as another process", suspect(primary));
+                    // A member may forget only a loss that is noted under its own number.
+                    int number = context.options().member.isOnly()
+                            ? records.numberOfPrimary(source.all().indexOf(primary))
+                            : records.number();
+                    guard.check(number, "as another process", suspect(primary));
                 }
                 checkHasKeys(primary);
             }
@@ -74,7 +79,8 @@ final class SourceKeyChecks {
     private Set<String> runIdsWhenLive() throws RetryLaterException, InterruptedException {
         Set<Integer> shardNumbers = new HashSet<>();
         store.storedRecord().shards().forEach(record -> shardNumbers.add(record.shardNumber()));
-        IntStream.rangeClosed(1, source.all().size()).forEach(shardNumbers::add);
+        shardNumbers.removeIf(number -> !context.options().member.owns(number));
+        IntStream.range(0, source.all().size()).map(records::numberOfPrimary).forEach(shardNumbers::add);
         Set<String> runIds = new HashSet<>();
         for (int shardNumber : shardNumbers) {
             String runId = guard.runIdWhenLive(shardNumber);
@@ -124,12 +130,5 @@ final class SourceKeyChecks {
             setup.progress().of(primary.shard()).sourceIsEmpty();
             throw RetryLaterException.emptySource();
         }
-    }
-
-    /** Must precede the report that the copy is live. */
-    void armLossGuard() throws RetryLaterException, InterruptedException {
-        Map<Integer, String> runIds = new TreeMap<>();
-        source.all().forEach(primary -> runIds.put(runIds.size() + 1, primary.runId()));
-        guard.arm(setup.source().deployment(), runIds);
     }
 }

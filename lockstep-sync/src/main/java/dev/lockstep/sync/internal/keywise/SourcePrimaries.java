@@ -14,12 +14,14 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.KeySlot;
 import dev.lockstep.topology.internal.Keyspace;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -28,11 +30,13 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One session's connections to all primaries of the source. They never reconnect, so the feeds, the reads and the cursor of a scan
+ * One session's connections to the primaries of the source that have some slots, also to those that get them later. They never reconnect, so the feeds, the reads and the cursor of a scan
  * all belong to one process. Confined to one thread.
  */
 final class SourcePrimaries implements AutoCloseable {
@@ -54,7 +58,8 @@ final class SourcePrimaries implements AutoCloseable {
     record Question(Primary primary, int database, List<CommandWords> commands) {}
 
     private final ServerAccess source;
-    private final List<Primary> all = new ArrayList<>();
+    private final BitSet slots;
+    private final List<Primary> all = new CopyOnWriteArrayList<>();
     private final Map<Primary, SlotView> views = new HashMap<>();
     private final @Nullable Primary[] owners = new Primary[KeySlot.COUNT];
     /** The history that each primary had before its latest promotion. */
@@ -64,45 +69,112 @@ final class SourcePrimaries implements AutoCloseable {
     /** Such a service may replace its server, and keep the connections open. */
     private boolean hidesHistory;
 
-    SourcePrimaries(ServerAccess source) {
+    SourcePrimaries(ServerAccess source, BitSet slots) {
         this.source = source;
+        this.slots = slots;
+    }
+
+    private boolean isWhole() {
+        return slots.cardinality() == KeySlot.COUNT;
+    }
+
+    private boolean concerns(Shard shard) {
+        return isWhole() || SlotRange.toSet(shard.slots()).intersects(slots);
     }
 
     void connect() throws RetryLaterException, InterruptedException {
-        for (Map.Entry<String, Node> each : currentPrimaries().entrySet()) {
-            ServerConnection connection = source.connect(
-                    each.getValue(), ServerAccess.READER, source.deployment().timeout());
-            boolean kept = false;
-            try {
-                InfoText server = connection.ask("INFO", "server").info();
-                if (NoTouch.isSafe(server)) {
-                    connection.askOrError("CLIENT", "NO-TOUCH", "ON");
-                }
-                String runId = server.field("run_id");
-                hidesHistory |= each.getValue().info() == null;
-                kept = all.add(new Primary(each.getKey(), connection, Objects.requireNonNullElse(runId, "")));
-            } finally {
-                if (!kept) {
-                    connection.close();
-                }
+        for (Map.Entry<Shard, Node> each : currentPrimaries().entrySet()) {
+            if (concerns(each.getKey())) {
+                connect(each.getKey(), each.getValue(), null);
             }
+        }
+        if (all.isEmpty()) {
+            throw new RetryLaterException(
+                    "no shard of the source has the slots " + SlotRange.text(SlotRange.of(slots)));
         }
         readSlots();
     }
 
+    /** @param ids it keeps the connection only if the node has one of them; null to keep it in any case */
+    private boolean connect(Shard shard, Node node, @Nullable Set<String> ids)
+            throws RetryLaterException, InterruptedException {
+        ServerConnection connection =
+                source.connect(node, ServerAccess.READER, source.deployment().timeout());
+        boolean kept = false;
+        try {
+            if (ids != null
+                    && !ids.contains(
+                            SlotView.of(connection.ask(NODES), node.address()).id())) {
+                return false;
+            }
+            InfoText server = connection.ask("INFO", "server").info();
+            if (NoTouch.isSafe(server)) {
+                connection.askOrError("CLIENT", "NO-TOUCH", "ON");
+            }
+            String runId = server.field("run_id");
+            hidesHistory |= node.info() == null;
+            kept = all.add(new Primary(shard.name(), connection, Objects.requireNonNullElse(runId, "")));
+            return true;
+        } finally {
+            if (!kept) {
+                connection.close();
+            }
+        }
+    }
+
+    /** Connects to a further primary that has one of these ids; false if there is none. The topology knows no ids, but names a shard after one. */
+    private boolean connectToOneOf(Set<String> ids) throws RetryLaterException, InterruptedException {
+        List<Map.Entry<Shard, Node>> candidates =
+                new ArrayList<>(currentPrimaries().entrySet());
+        candidates.removeIf(each -> !each.getValue().reachable()
+                || all.stream()
+                        .anyMatch(known -> known.shard().equals(each.getKey().name())));
+        candidates.sort(Comparator.comparing(
+                each -> ids.stream().noneMatch(id -> id.startsWith(each.getKey().name()))));
+        for (Map.Entry<Shard, Node> each : candidates) {
+            if (connect(each.getKey(), each.getValue(), ids)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     /** A primary without slots counts too, since it takes writes as soon as it imports one. */
-    private Map<String, Node> currentPrimaries() throws RetryLaterException {
-        Map<String, Node> primaries = new LinkedHashMap<>();
+    private Map<Shard, Node> currentPrimaries() throws RetryLaterException {
+        Map<Shard, Node> primaries = new LinkedHashMap<>();
         for (Shard shard : source.shards()) {
             Node primary = shard.primary();
             if (primary != null && (primary.reachable() || !shard.slots().isEmpty())) {
-                primaries.put(shard.name(), primary);
-            } else if (!shard.slots().isEmpty()) {
+                primaries.put(shard, primary);
+            } else if (!shard.slots().isEmpty() && concerns(shard)) {
                 throw new RetryLaterException(
                         "source shard " + shard.name() + " has no primary: " + ShardNodes.describe(shard));
             }
         }
         return primaries;
+    }
+
+    /** The primaries that had none of the slots at the last {@link #readSlots}, and were getting none. One stays, to tell who gets them. */
+    List<Primary> unneeded() {
+        if (isWhole()) {
+            return List.of();
+        }
+        Set<String> needed = neededIds();
+        return all.stream()
+                .filter(primary -> {
+                    SlotView view = Objects.requireNonNull(views.get(primary));
+                    return !view.taken().intersects(slots) && !needed.contains(view.id());
+                })
+                .limit(all.size() - 1L)
+                .toList();
+    }
+
+    /** Closes the connection. No scan may still need it. */
+    void leave(Primary primary) {
+        all.remove(primary);
+        views.remove(primary);
+        formerHistories.remove(primary);
+        primary.connection().close();
     }
 
     List<Primary> all() {
@@ -125,10 +197,9 @@ final class SourcePrimaries implements AutoCloseable {
                 throw suspect(primary, "the connection to " + primary.address() + " of the source was lost");
             }
         }
-        if (!currentPrimaries().values().stream()
-                .map(Node::address)
-                .collect(Collectors.toSet())
-                .equals(Set.copyOf(addresses()))) {
+        Set<NodeAddress> current =
+                currentPrimaries().values().stream().map(Node::address).collect(Collectors.toSet());
+        if (!current.containsAll(addresses()) || (isWhole() && current.size() != all.size())) {
             throw new RetryLaterException("the source has other primaries now");
         }
     }
@@ -189,29 +260,21 @@ final class SourcePrimaries implements AutoCloseable {
         return databases;
     }
 
-    /** Asks each primary which slots it has, because the topology lags while slots move. */
+    /** Asks each primary which slots it has, because the topology lags while slots move. Connects to those that get some. */
     void readSlots() throws RetryLaterException, InterruptedException {
         if (!source.isSharded()) {
             Arrays.fill(owners, all.get(0));
             return;
         }
-        List<Reply> replies = askAll(NODES);
-        Set<String> ids = new HashSet<>();
-        for (int i = 0; i < replies.size(); i++) {
-            Primary primary = all.get(i);
-            SlotView view = SlotView.of(primary.connection().accepted(replies.get(i), NODES), primary.address());
-            SlotView before = views.put(primary, view);
-            ownerChanges += before != null && !before.owned().equals(view.owned()) ? 1 : 0;
-            ids.add(view.id());
+        for (Set<String> unknown = readViews(); !unknown.isEmpty(); unknown = readViews()) {
+            if (isWhole() || !connectToOneOf(unknown)) {
+                throw suspect(all.get(0), "slots of the source belong, or move, to a primary that is not known yet");
+            }
+            ownerChanges++;
         }
         Arrays.fill(owners, null);
         for (Map.Entry<Primary, SlotView> each : views.entrySet()) {
             SlotView view = each.getValue();
-            if (!ids.containsAll(view.leaving().values())
-                    || view.others().entrySet().stream()
-                            .anyMatch(other -> !other.getValue().isEmpty() && !ids.contains(other.getKey()))) {
-                throw suspect(each.getKey(), "slots of the source belong, or move, to a primary that is not known yet");
-            }
             // At the end of a move both claim the slot for a moment.
             view.owned().stream()
                     .filter(slot -> owners[slot] == null || !view.leaving().containsKey(slot))
@@ -219,14 +282,52 @@ final class SourcePrimaries implements AutoCloseable {
         }
     }
 
+    /** Returns the ids of the nodes that it must know, and does not. */
+    private Set<String> readViews() throws RetryLaterException, InterruptedException {
+        List<Reply> replies = askAll(NODES);
+        for (int i = 0; i < replies.size(); i++) {
+            Primary primary = all.get(i);
+            SlotView view = SlotView.of(primary.connection().accepted(replies.get(i), NODES), primary.address());
+            SlotView before = views.put(primary, view);
+            if (before != null) {
+                BitSet changed = (BitSet) before.owned().clone();
+                changed.xor(view.owned());
+                ownerChanges += changed.intersects(slots) ? 1 : 0;
+            }
+        }
+        Set<String> unknown = neededIds();
+        views.values().forEach(view -> unknown.remove(view.id()));
+        return unknown;
+    }
+
+    /** The nodes that have or get some of the slots, by the word of another.  */
+    private Set<String> neededIds() {
+        Set<String> ids = new HashSet<>();
+        for (SlotView view : views.values()) {
+            view.leaving().forEach((slot, id) -> {
+                if (slots.get(slot)) {
+                    ids.add(id);
+                }
+            });
+            view.others().forEach((id, owned) -> {
+                if (owned.intersects(slots)) {
+                    ids.add(id);
+                }
+            });
+        }
+        return ids;
+    }
+
     /** Grows whenever a slot is seen to have another owner. */
     long ownerChanges() {
         return ownerChanges;
     }
 
-    /** Whether no slot was migrating or importing at the last {@link #readSlots}. */
+    /** Whether none of the slots was migrating or importing at the last {@link #readSlots}. */
     boolean isAtRest() {
-        return views.values().stream().allMatch(SlotView::isAtRest);
+        return views.values().stream()
+                .flatMap(view -> Stream.concat(view.leaving().keySet().stream(), view.arriving().keySet().stream()))
+                .noneMatch(slots::get);
     }
 
     /** Null while no primary claims the key's slot. */

@@ -57,7 +57,8 @@ public final class KeyWalk {
     public KeyWalk(TargetNodes primaries, BitSet slots, Selection selection, int only, boolean expiring, Step step)
             throws RetryLaterException, InterruptedException {
         this.primaries = primaries;
-        this.slots = slots;
+        this.slots = selection.slots();
+        this.slots.and(slots);
         this.selection = selection;
         this.step = step;
         this.owned = primaries.isSharded() ? slotsOfEach(primaries) : Map.of();

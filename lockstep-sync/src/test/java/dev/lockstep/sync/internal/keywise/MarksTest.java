@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -20,7 +21,8 @@ class MarksTest {
     private final Marks marks = new Marks(2_000, now::get);
     private final RoundPlan plan = new RoundPlan();
     private final Set<CompletableFuture<Void>> requests = new HashSet<>();
-    private final InStepRequests inStepRequests = new InStepRequests(requests, plan, marks);
+    private final InStepRequests inStepRequests =
+            new InStepRequests(requests, plan, marks, request -> request.complete(null));
 
     private static DatabaseKey key(String name) {
         return DatabaseKey.of(0, ascii(name));
@@ -132,5 +134,26 @@ class MarksTest {
         round(true);
         assertThat(request).isCompleted();
         assertThat(plan.isDue(now.get(), Long.MAX_VALUE)).isFalse();
+    }
+
+    @Test
+    void aWorkerMayUseTheRoomOfOthersUntilTheyNeedIt() {
+        LongAdder bytes = new LongAdder();
+        Marks busy = new Marks(10_000, bytes, 0.5, () -> 0);
+        Marks other = new Marks(10_000, bytes, 0.5, () -> 0);
+        for (int i = 0; i < 40; i++) {
+            busy.add(DatabaseKey.of(0, new byte[] {(byte) i}));
+        }
+        assertThat(busy.takeGap()).isFalse();
+
+        for (int i = 0; i < 20; i++) {
+            other.add(DatabaseKey.of(0, new byte[] {(byte) i}));
+        }
+        busy.add(DatabaseKey.of(0, new byte[0]));
+
+        assertThat(busy.takeGap()).isTrue();
+        assertThat(other.takeGap()).isFalse();
+        assertThat(other.take(100)).hasSize(20);
+        assertThat(bytes.sum()).isZero();
     }
 }
