@@ -2,9 +2,11 @@ package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.key.SlotTags;
 import dev.lockstep.sync.verify.Difference;
@@ -145,6 +147,32 @@ class MembersCutOverIT {
                 writes.set(false);
                 source.primaries().forEach(primary -> primary.command("CLIENT", "UNPAUSE"));
                 writer.join();
+            }
+        }
+    }
+
+    @Tag("full")
+    @Test
+    void aMemberThatStartedAfterAFailoverOfTheSourceTakesPart() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.cluster().replicas(1).start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            Copies.fill(source, "key:", 300, 10);
+            SyncSettings settings = Copies.slow(source, target, spool);
+            try (Members all = new Members(settings, 3)) {
+                all.get(2).close();
+                LocalServer next = source.replicas(source.primary(16_000)).get(0);
+                next.command("CLUSTER", "FAILOVER");
+                await().atMost(BOUND)
+                        .until(() -> source.dataNodes().stream()
+                                .allMatch(node -> String.valueOf(node.command("CLUSTER", "NODES"))
+                                        .lines()
+                                        .anyMatch(line ->
+                                                line.contains(":" + next.port() + "@") && line.contains("master"))));
+                all.each().set(2, settings.member(new Member(2, 3)).start());
+                all.awaitInStep();
+                all.each().forEach(sync -> takeOrders(sync, source, target, line -> {}));
+                assertThat(CutOverOrder.to(at(target)).give().cutOver().done()).isTrue();
+                assertHandedOver(all, source, target);
             }
         }
     }

@@ -52,6 +52,15 @@ final class CutOverDecision {
         boolean isHistoryOf(List<PausedAt> positions) {
             return positions.stream().allMatch(at -> at.history().equals(histories.get(at.shard())));
         }
+
+        /** Another process's position. Each process names a shard after the primary that it saw first, so only the history tells. */
+        PausedAt underOwnName(PausedAt at) {
+            return histories.entrySet().stream()
+                    .filter(shard -> shard.getValue().equals(at.history()))
+                    .map(shard -> new PausedAt(shard.getKey(), at.node(), at.history(), at.offset()))
+                    .findFirst()
+                    .orElseThrow(CutOverDecision::primaryReplaced);
+        }
     }
 
     private CutOverDecision() {}
@@ -83,10 +92,14 @@ final class CutOverDecision {
     /** @param since the baseline of the early comparison; null if there was none */
     static Step afterPause(@Nullable Baseline since, List<PausedAt> positions) {
         if (since != null && !since.isHistoryOf(positions)) {
-            throw new SyncException("A primary of the source was replaced while the two were compared. The source"
-                    + " takes writes again, and the copy is unchanged; start the cut-over again");
+            throw primaryReplaced();
         }
         return Step.APPLY_THE_REST;
+    }
+
+    private static SyncException primaryReplaced() {
+        return new SyncException("A primary of the source was replaced while the two were compared. The source"
+                + " takes writes again, and the copy is unchanged; start the cut-over again");
     }
 
     /** What a copy by PSYNC lacks of the paused primaries' streams, as text for the user; null if nothing. */

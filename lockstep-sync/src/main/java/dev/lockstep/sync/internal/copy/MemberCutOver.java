@@ -4,9 +4,11 @@ import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copy.CutOverDecision.Step;
+import dev.lockstep.sync.internal.copy.SourcePause.PausedAt;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.verify.VerifyResult;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -102,9 +104,10 @@ final class MemberCutOver implements Ending {
 
     /** Returns false if there is no verdict: a later call has come, or the comparison is void. */
     private boolean compare(Call call) throws InterruptedException {
-        CutOverDecision.afterPause(share.baseline(), call.positions());
+        List<PausedAt> positions = share.underOwnNames(call.positions());
+        CutOverDecision.afterPause(share.baseline(), positions);
         share.askForTheRest();
-        if (!reach(call)) {
+        if (!reach(call, positions)) {
             return false;
         }
         handOver.awaitReplicas();
@@ -124,13 +127,13 @@ final class MemberCutOver implements Ending {
     }
 
     /** Returns false if a later call has come. */
-    private boolean reach(Call call) throws InterruptedException {
+    private boolean reach(Call call, List<PausedAt> positions) throws InterruptedException {
         long since = context.now();
         while (leader.latestCall().number() == call.number()) {
             copy.throwFailure();
             Step next = CutOverDecision.whileApplying(
                     Step.APPLY_THE_REST,
-                    share.lacking(call.positions()),
+                    share.lacking(positions),
                     stop == WriteStop.PAUSE,
                     Duration.ofNanos(context.now() - since));
             if (next != Step.APPLY_THE_REST) {
@@ -142,7 +145,8 @@ final class MemberCutOver implements Ending {
     }
 
     private CutOver stopCopy(Call call, long answered) throws InterruptedException {
-        reach(call);
+        List<PausedAt> positions = share.underOwnNames(call.positions());
+        reach(call, positions);
         if (answered != call.number() - 1 || share.lostTrack() != null) {
             throw new SyncException("A failure has made the comparison void. Give the order again");
         }
@@ -150,8 +154,8 @@ final class MemberCutOver implements Ending {
         MovedAddress.requireNone(context.target(), "target");
         copy.stopCopier();
         copy.throwFailure();
-        CutOverDecision.afterEndOfCopy(stop, share.lacking(call.positions()), null, share.isHindered());
-        handOver.requireNothingLost(share.shardNumbers(call.positions()));
+        CutOverDecision.afterEndOfCopy(stop, share.lacking(positions), null, share.isHindered());
+        handOver.requireNothingLost(share.shardNumbers(positions));
         copy.expectEndOfLease();
         leader.answer(new Call.Answer(call.number(), found.get()));
         while (leader.latestCall().kind() != Call.Kind.DONE) {

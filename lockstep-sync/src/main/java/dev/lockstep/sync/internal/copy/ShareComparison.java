@@ -121,6 +121,11 @@ final class ShareComparison implements AutoCloseable {
         return new Baseline(copier.setbacks(), histories);
     }
 
+    /** The positions that member 0 has read, under the names that the shards have in this process. */
+    List<PausedAt> underOwnNames(List<PausedAt> positions) {
+        return positions.stream().map(baselineNow()::underOwnName).toList();
+    }
+
     /** A warning if the application will be down for a time that grows with the data; null if not. */
     @Nullable
     String whyTheStopIsLong() {
