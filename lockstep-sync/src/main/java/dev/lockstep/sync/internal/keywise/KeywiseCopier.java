@@ -164,6 +164,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
         }
     }
 
+    @SuppressWarnings("try") // several workers have their own connections, so the source is closed early
     private void connectAndCopy() throws RetryLaterException, InterruptedException {
         List<KeywiseSession> sessions = new ArrayList<>();
         try (SourcePrimaries source = new SourcePrimaries(
