@@ -31,7 +31,7 @@ final class FunctionCopy {
     private final ReentrantLock lock = new ReentrantLock();
 
     /** What each worker has last seen at its primaries. Guarded by the lock. */
-    private final Map<Share, Map<String, byte[]>> seen = new IdentityHashMap<>();
+    private final IdentityHashMap<Share, Map<String, byte[]>> seen = new IdentityHashMap<>();
 
     FunctionCopy(List<Share> shares, CopyContext context) {
         this.shares = shares;
