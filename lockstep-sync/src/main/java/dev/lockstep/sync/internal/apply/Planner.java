@@ -23,6 +23,7 @@ import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import dev.lockstep.sync.internal.trouble.StreamStopsException;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -113,8 +114,12 @@ public final class Planner {
 
         private final Unit unit;
         private final Others others;
-        private final List<Plan.Step> steps = new ArrayList<>();
-        private Map<Integer, List<TargetCommand>> local = new LinkedHashMap<>();
+        private final List<Plan.Step> steps = new ArrayList<>(1);
+
+        /** Most units have one command, so this is immutable and small until a second one comes. */
+        private Map<Integer, List<TargetCommand>> local = Map.of();
+
+        private boolean hasSeveral;
 
         // Of the command that is being visited.
         private int database;
@@ -147,7 +152,7 @@ public final class Planner {
                 }
             }
             endLocal();
-            return new Plan(steps);
+            return new Plan(steps.size() == 1 ? List.of(steps.get(0)) : steps);
         }
 
         /**
@@ -196,7 +201,7 @@ public final class Planner {
             if (selection.own().isNamed() && swap.one() != swap.other()) {
                 throw new DivergenceException("the source swapped two databases, and other copies share the target");
             }
-            swap(local.computeIfAbsent(0, slot -> new ArrayList<>()), swap);
+            swap(commandsOf(0), swap);
         }
 
         @Override
@@ -234,8 +239,18 @@ public final class Planner {
         private void endLocal() {
             if (!local.isEmpty()) {
                 steps.add(new Plan.Step.Local(local));
-                local = new LinkedHashMap<>();
+                local = Map.of();
+                hasSeveral = false;
             }
+        }
+
+        private List<TargetCommand> commandsOf(int slot) {
+            if (!hasSeveral) {
+                local = new LinkedHashMap<>(local);
+                local.replaceAll((same, one) -> new ArrayList<>(one));
+                hasSeveral = true;
+            }
+            return local.computeIfAbsent(slot, first -> new ArrayList<>());
         }
 
         private OperatorNeededException stop(String reason, String afterwards) {
@@ -261,8 +276,12 @@ public final class Planner {
             written = delaysExpiry && !FIELD_EXPIRIES.contains(command.command())
                     ? written.withGrace(ExpiryGrace.GRACE)
                     : written;
-            local.computeIfAbsent(command.slot(), slot -> new ArrayList<>())
-                    .add(new TargetCommand(database, written.words(), expected));
+            TargetCommand planned = new TargetCommand(database, written.words(), expected);
+            if (local.isEmpty()) {
+                local = Collections.singletonMap(command.slot(), List.of(planned));
+            } else {
+                commandsOf(command.slot()).add(planned);
+            }
         }
     }
 

@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.apply;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.command.Resp;
+import dev.lockstep.sync.internal.command.RespBytes;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.StuckKeys;
 import dev.lockstep.sync.internal.outlet.TargetNode;
@@ -26,8 +26,8 @@ import org.jspecify.annotations.Nullable;
 final class SnapshotBatch implements Consumer<Reply> {
 
     private static final int MSET_PAIRS = 64;
-    private static final int STRING_BYTES = 32 << 10;
-    private static final byte[] MSET = ascii("MSET");
+
+    private static final byte[] MSET = ascii("$4\r\nMSET\r\n");
     private static final Pattern LACKS_KEY =
             Pattern.compile("no such key|^NOGROUP|index out of range|requires the key to exist");
 
@@ -37,7 +37,14 @@ final class SnapshotBatch implements Consumer<Reply> {
     private long[] places = new long[64];
     private int count;
     private @Nullable ByteBuf bytes;
-    private final StringPairs strings;
+
+    /** Whole commands, which come after {@link #bytes}. */
+    private final RespBytes small = new RespBytes();
+
+    /** The arguments of an MSET, which comes after them. */
+    private final RespBytes strings = new RespBytes();
+
+    private int pairs;
     private int slot;
     private long firstGathered;
     /** By the number of the command. */
@@ -54,7 +61,7 @@ final class SnapshotBatch implements Consumer<Reply> {
     SnapshotBatch(TargetNode to, long from, int room, boolean mayLackKeys) {
         this.mayLackKeys = mayLackKeys;
         this.to = to;
-        this.strings = new StringPairs(room / 32);
+
         this.from = from;
         this.bytes = to.link().buffer(room);
     }
@@ -69,14 +76,29 @@ final class SnapshotBatch implements Consumer<Reply> {
     }
 
     int size() {
-        return bytes().readableBytes() + strings.bytes();
+        return bytes().readableBytes() + small.length() + strings.length();
     }
 
     /** Where the next command is to be written. */
     ByteBuf command(long place) {
         endStrings();
         begin(place);
+        small.moveTo(bytes());
         return bytes();
+    }
+
+    /** As {@link #command}, for one that is shorter than {@link RespBytes#PIECE}. */
+    RespBytes smallCommand(long place) {
+        endStrings();
+        begin(place);
+        moveIfPiece();
+        return small;
+    }
+
+    private void moveIfPiece() {
+        if (small.length() >= RespBytes.PIECE) {
+            small.moveTo(bytes());
+        }
     }
 
     /** Passes an error of the last command on, unless the target has refused to run it. */
@@ -103,22 +125,25 @@ final class SnapshotBatch implements Consumer<Reply> {
         if (itsSlot != slot) {
             endStrings();
         }
-        if (strings.count() == 0) {
+        if (pairs == 0) {
             firstGathered = place;
             slot = itsSlot;
         }
-        strings.add(key, value);
-        if (strings.count() == MSET_PAIRS || strings.bytes() >= STRING_BYTES) {
+        strings.bulk(key.data(), key.from(), key.length());
+        strings.bulk(value.data(), value.from(), value.length());
+        if (++pairs == MSET_PAIRS || strings.length() >= RespBytes.PIECE) {
             endStrings();
         }
     }
 
     private void endStrings() {
-        if (strings.count() > 0) {
+        if (pairs > 0) {
             begin(firstGathered);
-            Resp.header(bytes(), '*', 1 + 2L * strings.count());
-            Resp.bulk(bytes(), MSET);
-            strings.moveTo(bytes());
+            small.header('*', 1 + 2L * pairs);
+            small.add(MSET);
+            small.take(strings);
+            pairs = 0;
+            moveIfPiece();
         }
     }
 
@@ -126,6 +151,7 @@ final class SnapshotBatch implements Consumer<Reply> {
     ByteBuf part() {
         endStrings();
         ByteBuf part = bytes();
+        small.moveTo(part);
         bytes = null;
         return part;
     }

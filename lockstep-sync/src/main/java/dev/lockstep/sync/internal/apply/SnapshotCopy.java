@@ -31,6 +31,7 @@ import java.util.Set;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -70,6 +71,7 @@ public final class SnapshotCopy {
     private final SlotRouting route;
     private final RdbFormat target;
     private final Map<RdbType, RestoreStamp> stamps = new EnumMap<>(RdbType.class);
+    private final Function<RdbType, RestoreStamp> stampOf;
     private final RdbSplitter splitter;
     private final Map<TargetNode, SnapshotWriter> writers = new LinkedHashMap<>();
     private final int databases;
@@ -110,6 +112,7 @@ public final class SnapshotCopy {
         this.databases = databases;
         this.route = route;
         this.target = target;
+        this.stampOf = type -> RestoreStamp.of(type, target);
         this.splitter = new RdbSplitter(snapshot);
     }
 
@@ -202,7 +205,7 @@ public final class SnapshotCopy {
     }
 
     private void sendKey() throws IOException, InterruptedException, RetryLaterException {
-        RestoreStamp stamp = stamps.computeIfAbsent(splitter.value().type(), type -> RestoreStamp.of(type, target));
+        RestoreStamp stamp = stamps.computeIfAbsent(splitter.value().type(), stampOf);
         RdbString key = selection.map().renames()
                 ? RdbString.of(selection.nameAtTarget(SnapshotKeys.copy(splitter.key())))
                 : splitter.key();

@@ -4,6 +4,7 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Resp;
+import dev.lockstep.sync.internal.command.RespBytes;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.rdb.Conversion;
 import dev.lockstep.sync.internal.rdb.CutValue;
@@ -31,7 +32,7 @@ public final class SnapshotWriter {
     private static final byte[] REPLACE = ascii("REPLACE");
     private static final byte[] RESTORE_HEAD = ascii("*5\r\n$7\r\nRESTORE\r\n");
     private static final byte[] RESTORE_HEAD_WITH_TIME = ascii("*6\r\n$7\r\nRESTORE\r\n");
-    private static final byte[] NO_TIME = ascii("$1\r\n0\r\n");
+    private static final byte[] NOTHING = {};
     private static final byte[] RESTORE_TAIL = ascii("\r\n$7\r\nREPLACE\r\n");
     private static final byte[] RESTORE_TAIL_WITH_TIME = ascii("\r\n$7\r\nREPLACE\r\n$6\r\nABSTTL\r\n");
 
@@ -69,6 +70,12 @@ public final class SnapshotWriter {
         RdbString plain = expireAt < 0 ? value.plain(PLAIN_BYTES) : null;
         if (plain != null) {
             gathered(value.from()).string(value.from(), slot, key, plain);
+        } else if (value.isInMemory() && value.payloadLength() < RespBytes.PIECE) {
+            RespBytes out = gathered(value.from()).smallCommand(value.from());
+            head(out, key, expireAt, value.payloadLength());
+            int at = out.claim((int) value.payloadLength());
+            value.writePayload(out.array(), at, stamp);
+            out.add(tail(expireAt));
         } else {
             restore(key, value, stamp, expireAt);
         }
@@ -133,20 +140,26 @@ public final class SnapshotWriter {
     }
 
     /** Writes RESTORE up to the first byte of its payload. */
+    private static void head(RespBytes out, RdbString key, long expireAt, long payloadLength) {
+        out.add(expireAt < 0 ? RESTORE_HEAD : RESTORE_HEAD_WITH_TIME);
+        out.bulk(key.data(), key.from(), key.length());
+        out.bulk(NOTHING, Math.max(0, expireAt));
+        out.header('$', payloadLength);
+    }
+
     private static ByteBuf head(ByteBuf out, RdbString key, long expireAt, long payloadLength) {
-        out.writeBytes(expireAt < 0 ? RESTORE_HEAD : RESTORE_HEAD_WITH_TIME);
-        Resp.bulk(out, key.data(), key.from(), key.length());
-        if (expireAt < 0) {
-            out.writeBytes(NO_TIME);
-        } else {
-            Resp.bulk(out, expireAt);
-        }
-        Resp.header(out, '$', payloadLength);
+        RespBytes head = new RespBytes();
+        head(head, key, expireAt, payloadLength);
+        head.moveTo(out);
         return out;
     }
 
+    private static byte[] tail(long expireAt) {
+        return expireAt < 0 ? RESTORE_TAIL : RESTORE_TAIL_WITH_TIME;
+    }
+
     private static void tail(ByteBuf out, long expireAt) {
-        out.writeBytes(expireAt < 0 ? RESTORE_TAIL : RESTORE_TAIL_WITH_TIME);
+        out.writeBytes(tail(expireAt));
     }
 
     private void restore(RdbString key, CutValue value, RestoreStamp stamp, long expireAt)

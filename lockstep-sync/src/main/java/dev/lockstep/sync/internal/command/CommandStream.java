@@ -51,6 +51,9 @@ public final class CommandStream {
     private final List<int[]> commands = new ArrayList<>();
     private int[] databases = new int[4];
 
+    /** What the last command was. The next one often has the same name. */
+    private @Nullable ReplicatedCommand last;
+
     /**
      * @param start between two units of the stream, as {@link Unit#to} and {@link Unit#databaseAfter} are
      * @param maxBulk how long a word may be, in bytes: the source's {@code proto-max-bulk-len} or more
@@ -281,6 +284,11 @@ public final class CommandStream {
         for (int i = 0; i < words.length; i++) {
             int[] places = moved(commands.get(i), commands.get(i).length, commandsBegin);
             words[i] = transaction ? new CommandWords(data, places) : CommandWords.encoded(data, places);
+            if (last != null && words[i].is(0, last.words())) {
+                words[i].known = last;
+            } else {
+                last = ReplicatedCommand.of(words[i]);
+            }
         }
         Unit unit = new Unit(
                 bufferAt + begin, bufferAt + at, words, Arrays.copyOf(databases, words.length), database, transaction);

@@ -6,6 +6,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /** The name and the arguments of one command, as the bytes that were sent. Immutable as long as nobody changes those bytes. */
 public final class CommandWords {
@@ -15,6 +16,10 @@ public final class CommandWords {
     private final int[] bounds;
     /** Whether {@code data} is exactly the command in RESP. */
     private final boolean encoded;
+
+    /** The result of {@link ReplicatedCommand#of}, which each step of a copy asks for. Threads that race store the same. */
+    @Nullable
+    ReplicatedCommand known;
 
     /** @param bounds start and length of each word in {@code data}; at least one word */
     CommandWords(byte[] data, int[] bounds) {
@@ -75,7 +80,7 @@ public final class CommandWords {
         return sum;
     }
 
-    /** Enough bytes for {@link #writeTo}. */
+    /** Enough bytes for {@link #writeTo(ByteBuf)}. */
     public int encodedBytes() {
         return encoded ? data.length : bytes() + 16 * (count() + 1);
     }
@@ -161,6 +166,26 @@ public final class CommandWords {
         Resp.header(out, '*', count());
         for (int i = 0; i < count(); i++) {
             Resp.bulk(out, data, bounds[2 * i], bounds[2 * i + 1]);
+        }
+    }
+
+    /** As {@link #writeTo(ByteBuf)}, by way of collected bytes that the caller moves to the buffer in the end. */
+    public void writeTo(RespBytes collected, ByteBuf out) {
+        if (data.length >= RespBytes.PIECE) {
+            collected.moveTo(out);
+            writeTo(out);
+            return;
+        }
+        if (encoded) {
+            collected.add(data);
+        } else {
+            collected.header('*', count());
+            for (int i = 0; i < count(); i++) {
+                collected.bulk(data, bounds[2 * i], bounds[2 * i + 1]);
+            }
+        }
+        if (collected.length() >= RespBytes.PIECE) {
+            collected.moveTo(out);
         }
     }
 

@@ -276,6 +276,15 @@ public enum ReplicatedCommand {
 
     /** Null for an unknown command. */
     public static @Nullable ReplicatedCommand of(CommandWords words) {
+        ReplicatedCommand known = words.known;
+        if (known == null) {
+            known = named(words);
+            words.known = known;
+        }
+        return known;
+    }
+
+    private static @Nullable ReplicatedCommand named(CommandWords words) {
         String name = words.name();
         if (words.count() > 1 && CONTAINERS.contains(name)) {
             name += " " + words.text(1).toUpperCase(Locale.ROOT);

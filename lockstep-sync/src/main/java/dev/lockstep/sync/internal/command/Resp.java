@@ -55,9 +55,12 @@ public final class Resp {
         }
     }
 
-    private static int digits(long number) {
-        int digits = number < 0 ? 2 : 1;
-        for (long rest = number / 10; rest != 0; rest /= 10) {
+    static int digits(long number) {
+        if (number < 0) {
+            return Long.toString(number).length();
+        }
+        int digits = 1;
+        for (long power = 10; digits < 19 && number >= power; power *= 10) {
             digits++;
         }
         return digits;

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.outlet;
 
+import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.command.TargetShape;
 import dev.lockstep.sync.internal.key.HashKey;
@@ -12,11 +13,13 @@ import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.KeySlot;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +39,7 @@ public final class CopyContext {
     private final PendingWipe wipe = new PendingWipe();
     private final FormerKeys formerKeys = new FormerKeys();
     private final MemoryBudget memory = new MemoryBudget(Runtime.getRuntime().maxMemory());
+    private final AtomicReferenceArray<byte @Nullable []> checkpointKeys = new AtomicReferenceArray<>(KeySlot.COUNT);
     private final CopyOptions options;
     private final Throttle throttle;
     private final Consumer<String> leftOut;
@@ -160,6 +164,16 @@ public final class CopyContext {
 
     public OwnKeys own() {
         return selection().own();
+    }
+
+    /** {@link OwnKeys#checkpoints} as bytes, which each transaction needs. They must not be changed. */
+    public byte[] checkpointKey(int slot) {
+        byte[] key = checkpointKeys.get(slot);
+        if (key == null) {
+            key = Resp.ascii(own().checkpoints(slot));
+            checkpointKeys.set(slot, key);
+        }
+        return key;
     }
 
     /** Whether the copy of this source shard has been live since this process started it. */

@@ -22,6 +22,8 @@ public final class Evictions {
     private static final CommandWords INFO = CommandWords.of("INFO");
     private static final String COUNT = "evicted_keys";
 
+    private static final String NONE = "\n" + COUNT + ":0\r";
+
     private final TargetNodes primaries;
     private final CopyNotes notes;
     private final Map<String, Long> before = new HashMap<>();
@@ -83,7 +85,9 @@ public final class Evictions {
                     .forEach(primary -> asked.put(primary, primary.connection().send(INFO)));
         } else if (!asked.isEmpty() && asked.values().stream().allMatch(CompletableFuture::isDone)) {
             asked.forEach((primary, reply) -> {
-                if (!reply.isCompletedExceptionally()) {
+                // Each shard asks each node, so the usual reply is not parsed.
+                if (!reply.isCompletedExceptionally()
+                        && !String.valueOf(reply.join().string()).contains(NONE)) {
                     requireNone(ServerFacts.of(primary.node(), reply.join(), Map.of()));
                 }
             });

@@ -33,8 +33,13 @@ public record SlotCheckpoint(long copyId, long offset) {
         }
     }
 
+    /** What stands before the offset in the text. */
+    public static String beginning(long copyId) {
+        return copyId + ":";
+    }
+
     @Override
     public String toString() {
-        return copyId + ":" + offset;
+        return beginning(copyId) + offset;
     }
 }

@@ -26,6 +26,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One source shard's connections to all primaries of the target. The first failure or change of topology ends them all. Confined to
@@ -46,6 +47,9 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     private final Fence fence;
     private final String name;
     private boolean isAdmitted;
+
+    /** The last topology in which all nodes were primaries. */
+    private @Nullable Topology checked;
 
     private TargetNodes(CopyContext context) throws RetryLaterException {
         this.target = context.target();
@@ -285,14 +289,17 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     }
 
     /** @throws RetryLaterException if a connection has failed, or a shard has another primary now */
+    @SuppressWarnings("ReferenceEquality") // a topology is immutable, and a comparison would cost more than the check
     public void check() throws RetryLaterException {
         records.check();
-        for (TargetNode primary : byNode.values()) {
+        Topology now = target.topology();
+        for (TargetNode primary : all) {
             primary.check();
-            if (target.shardOf(primary.node()) == null) {
+            if (now != checked && target.shardOf(primary.node()) == null) {
                 throw new RetryLaterException(primary.node() + " is not a primary of the target any more");
             }
         }
+        checked = now;
     }
 
     /** Of the primaries that show no replication ID, each after a blank. Usually empty. */

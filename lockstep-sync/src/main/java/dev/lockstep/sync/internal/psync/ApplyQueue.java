@@ -1,8 +1,10 @@
 package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.apply.TargetCommand;
+import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -32,6 +34,9 @@ final class ApplyQueue<N> {
 
     /** What a waiting command takes of the heap beside its words. */
     static final int COMMAND_BYTES = 300;
+
+    private static final int PAGE = 128;
+    private static final SlotQueue[] NONE = new SlotQueue[PAGE];
 
     /** Commands of a unit that belong to one slot. */
     private static final class Part {
@@ -85,7 +90,8 @@ final class ApplyQueue<N> {
     /** The commands that one slot commits together, with {@code end} as their checkpoint. */
     record Transaction(int slot, List<TargetCommand> commands, long end, int parts) {}
 
-    private final Map<Integer, SlotQueue> queues = new HashMap<>();
+    /** By slot, in pages, since a shard writes to few of the slots. */
+    private final @Nullable SlotQueue[][] queues = new SlotQueue[KeySlot.COUNT / PAGE][];
 
     /** For each node, its slots that have commands and no transaction in flight. */
     private final Map<N, ArrayDeque<SlotQueue>> ready = new HashMap<>();
@@ -96,6 +102,7 @@ final class ApplyQueue<N> {
     private final TreeSet<Long> earlierCheckpoints = new TreeSet<>();
 
     private final int mostCommands;
+    private long latestEarlier = -1;
     private long frontier;
     private long bytes;
     private long commandCount;
@@ -107,6 +114,7 @@ final class ApplyQueue<N> {
      */
     ApplyQueue(long frontier, int mostCommands, IntFunction<N> nodeOf) {
         this.nodeOf = nodeOf;
+        Arrays.fill(queues, NONE);
         this.frontier = frontier;
         this.mostCommands = mostCommands;
     }
@@ -114,24 +122,40 @@ final class ApplyQueue<N> {
     /** Sets a slot's checkpoint as read from the target. Call it before the first unit. */
     void holds(int slot, long offset) {
         if (offset > frontier) { // no unit that is still to come ends before
-            queues.put(slot, newQueue(slot, offset));
+            newQueue(slot, offset);
             earlierCheckpoints.add(offset);
+            latestEarlier = Math.max(latestEarlier, offset);
         }
     }
 
     private SlotQueue newQueue(int slot, long holds) {
-        return new SlotQueue(slot, holds, ready.computeIfAbsent(nodeOf.apply(slot), node -> new ArrayDeque<>()));
+        if (queues[slot / PAGE] == NONE) {
+            queues[slot / PAGE] = new SlotQueue[PAGE];
+        }
+        SlotQueue queue =
+                new SlotQueue(slot, holds, ready.computeIfAbsent(nodeOf.apply(slot), node -> new ArrayDeque<>()));
+        queues[slot / PAGE][slot % PAGE] = queue;
+        return queue;
+    }
+
+    private @Nullable SlotQueue queueOf(int slot) {
+        return queues[slot / PAGE][slot % PAGE];
     }
 
     /** Whether an earlier session has left a checkpoint inside this unit, which shows that it applied the unit in steps. */
     boolean hasStepWithin(long from, long to) {
-        Long next = earlierCheckpoints.higher(from);
+        Long next = mayHoldAlready(from) ? earlierCheckpoints.higher(from) : null;
         return next != null && next < to;
+    }
+
+    /** Whether an earlier session has brought any slot as far as this offset. */
+    boolean mayHoldAlready(long offset) {
+        return offset <= latestEarlier;
     }
 
     /** Whether a slot already holds a unit that ends there. */
     boolean holdsAlready(int slot, long end) {
-        SlotQueue queue = queues.get(slot);
+        SlotQueue queue = queueOf(slot);
         return queue != null && queue.holds >= end;
     }
 
@@ -157,7 +181,10 @@ final class ApplyQueue<N> {
 
     private void add(Pending unit, Map<Integer, List<TargetCommand>> bySlot) {
         bySlot.forEach((slot, commands) -> {
-            SlotQueue queue = queues.computeIfAbsent(slot, newSlot -> newQueue(newSlot, frontier));
+            SlotQueue queue = queueOf(slot);
+            if (queue == null) {
+                queue = newQueue(slot, frontier);
+            }
             if (queue.holds < unit.end) {
                 int size = 0;
                 for (TargetCommand command : commands) {
@@ -192,7 +219,7 @@ final class ApplyQueue<N> {
         int size = 0;
         while (slots != null && !slots.isEmpty() && size < mostBytes) {
             SlotQueue queue = slots.remove();
-            List<TargetCommand> commands = new ArrayList<>();
+            List<TargetCommand> commands = new ArrayList<>(2);
             int parts = 0;
             long end = queue.holds;
             for (Part part = queue.first; part != null; part = part.next) {
@@ -212,9 +239,14 @@ final class ApplyQueue<N> {
         return taken;
     }
 
+    /** The nodes that have ever had a command. */
+    Set<N> nodes() {
+        return ready.keySet();
+    }
+
     /** Records that the target has committed a transaction from {@link #take}. */
     void committed(Transaction transaction) {
-        SlotQueue queue = queues.get(transaction.slot());
+        SlotQueue queue = queueOf(transaction.slot());
         if (queue == null || !queue.inFlight) {
             throw new IllegalStateException("Slot " + transaction.slot() + " has no transaction under way");
         }
@@ -252,7 +284,7 @@ final class ApplyQueue<N> {
     /** Whether nothing of these slots waits or is in flight. */
     boolean isEmpty(Set<Integer> slots) {
         for (int slot : slots) {
-            SlotQueue queue = queues.get(slot);
+            SlotQueue queue = queueOf(slot);
             if (queue != null && queue.first != null) {
                 return false;
             }

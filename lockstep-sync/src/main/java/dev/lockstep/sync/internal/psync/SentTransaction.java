@@ -4,8 +4,7 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.apply.TargetCommand;
 import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.Resp;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.command.RespBytes;
 import dev.lockstep.sync.internal.outlet.SlotCheckpoint;
 import dev.lockstep.sync.internal.outlet.StuckKeys;
 import dev.lockstep.sync.internal.outlet.TargetNode;
@@ -25,13 +24,12 @@ final class SentTransaction implements Consumer<Reply> {
      * If a command fails during EXEC, the others are still executed. Its keys then differ from the source's, and the checkpoint
      * does not show that. */
 
-    private static final CommandWords MULTI = CommandWords.of("MULTI");
-    private static final CommandWords EXEC = CommandWords.of("EXEC");
+    private static final byte[] MULTI = ascii("*1\r\n$5\r\nMULTI\r\n");
+    private static final byte[] EXEC = ascii("*1\r\n$4\r\nEXEC\r\n");
     /** About the length of MULTI, the checkpoint and EXEC. */
     private static final int FRAME_BYTES = 128;
 
-    private static final byte[] HSET = ascii("HSET");
-    private static final byte[] SELECT = ascii("SELECT");
+    private static final byte[] HSET = ascii("*4\r\n$4\r\nHSET\r\n");
 
     /**
      * How a transaction ended. It was committed if there is neither a refusal nor trouble.
@@ -48,7 +46,7 @@ final class SentTransaction implements Consumer<Reply> {
     private final KeysInDoubt doubts;
     private final Consumer<Ending> ended;
     private final int replies;
-    private final int bytes;
+    private final long bytes;
     private Runnable whenAnswered = () -> {};
 
     // Confined to the event loop.
@@ -65,7 +63,7 @@ final class SentTransaction implements Consumer<Reply> {
         this.ended = ended;
         int count = 3;
         int database = 0;
-        int length = FRAME_BYTES;
+        long length = FRAME_BYTES;
         for (TargetCommand command : transaction.commands()) {
             length += command.words().encodedBytes();
             count += command.database() == database ? 1 : 2;
@@ -76,7 +74,7 @@ final class SentTransaction implements Consumer<Reply> {
     }
 
     /** About how long its requests are. */
-    int bytes() {
+    long bytes() {
         return bytes;
     }
 
@@ -96,37 +94,39 @@ final class SentTransaction implements Consumer<Reply> {
         }
     }
 
+    int slot() {
+        return transaction.slot();
+    }
+
     /** How many replies there will be. */
     int replies() {
         return replies;
     }
 
-    /** Appends the requests. The connection must have database 0 selected, and has it again afterwards. */
-    void writeTo(ByteBuf out, OwnKeys own, byte[] field, long copyId) {
-        MULTI.writeTo(out);
+    /**
+     * Appends the requests, as {@link CommandWords#writeTo(RespBytes, ByteBuf)} does. The connection must have database 0 selected, and
+     * has it again afterwards.
+     *
+     * @param checkpoint what stands before the offset in the text of a {@link SlotCheckpoint}
+     */
+    void writeTo(RespBytes collected, ByteBuf out, byte[] key, byte[] field, byte[] checkpoint) {
+        collected.add(MULTI);
         int database = 0;
         for (TargetCommand command : transaction.commands()) {
             if (command.database() != database) {
                 database = command.database();
-                select(out, database);
+                CommandWords.select(database).writeTo(collected, out);
             }
-            command.words().writeTo(out);
+            command.words().writeTo(collected, out);
         }
         if (database != 0) {
-            select(out, 0);
+            CommandWords.select(0).writeTo(collected, out);
         }
-        Resp.header(out, '*', 4);
-        Resp.bulk(out, HSET);
-        Resp.bulk(out, ascii(own.checkpoints(transaction.slot())));
-        Resp.bulk(out, field);
-        Resp.bulk(out, ascii(new SlotCheckpoint(copyId, transaction.end()).toString()));
-        EXEC.writeTo(out);
-    }
-
-    private static void select(ByteBuf out, int database) {
-        Resp.header(out, '*', 2);
-        Resp.bulk(out, SELECT);
-        Resp.bulk(out, database);
+        collected.add(HSET);
+        collected.bulk(key, 0, key.length);
+        collected.bulk(field, 0, field.length);
+        collected.bulk(checkpoint, transaction.end());
+        collected.add(EXEC);
     }
 
     @Override

@@ -73,6 +73,9 @@ final class StreamCopy {
     /** The database that is selected from an offset on. */
     private final TreeMap<Long, Integer> databases = new TreeMap<>();
 
+    /** The one that is selected after the last unit that was taken. */
+    private int selected;
+
     private long units;
     private long crossingNanos;
     /** The end of the last unit that was taken. */
@@ -109,7 +112,8 @@ final class StreamCopy {
         this.ahead = new UnitsAhead(stream, foreign, session.primaries());
         this.clock = context::now;
         this.taken = record.offset();
-        databases.put(taken, record.database());
+        this.selected = record.database();
+        databases.put(taken, selected);
     }
 
     /** The end of the last unit that has been read, and is applied or queued. */
@@ -170,7 +174,7 @@ final class StreamCopy {
         if (room > 0) {
             follow(ahead.read(room, hasQueued || !mayWait ? 0 : IDLE_WAIT_NANOS));
         }
-        sender.sendAndReceive();
+        sender.sendAndReceive(room > 0 && !ahead.isExhausted());
     }
 
     /** Rewrites the units of an import of whole slots, before anything else sees them. */
@@ -218,7 +222,8 @@ final class StreamCopy {
     private void take(Unit unit, Unit atSource) throws RetryLaterException, InterruptedException {
         units++;
         taken = unit.to();
-        if (databases.lastEntry().getValue() != unit.databaseAfter()) {
+        if (selected != unit.databaseAfter()) {
+            selected = unit.databaseAfter();
             databases.put(unit.to(), unit.databaseAfter());
         }
         Plan plan = plan(unit);
@@ -284,6 +289,9 @@ final class StreamCopy {
 
     /** A command that its slot holds already is not sent, so no reply will check it. */
     private void noteReplayed(long offset, Map<Integer, List<TargetCommand>> bySlot) {
+        if (!queue.mayHoldAlready(offset)) {
+            return;
+        }
         bySlot.forEach((slot, commands) -> {
             if (queue.holdsAlready(slot, offset)) {
                 commands.forEach(command -> doubts.replayed(command.database(), command.words()));

@@ -1,7 +1,10 @@
 package dev.lockstep.sync.internal.psync;
 
+import dev.lockstep.sync.internal.command.Resp;
+import dev.lockstep.sync.internal.command.RespBytes;
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.SlotCheckpoint;
 import dev.lockstep.sync.internal.outlet.TargetNode;
-import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.psync.SentTransaction.Ending;
 import dev.lockstep.sync.internal.server.Reply;
@@ -9,9 +12,9 @@ import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import io.netty.buffer.ByteBuf;
-import java.util.HashMap;
+import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -26,17 +29,24 @@ final class TransactionSender {
     private static final int BATCH_BYTES = 512 << 10;
     private static final long REPLY_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
+    /** If all nodes are busy, only a reply lets it send. It then wakes just for the checks. */
+    private static final long LONG_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
+    /** All transactions of a batch, or those up to the first that failed, which ends the session. */
+    private record Answered(TargetNode primary, List<Ending> endings) {}
+
     private final ApplyQueue<TargetNode> queue;
-    private final TargetNodes primaries;
+    private final CopyContext context;
     private final KeysInDoubt doubts;
     private final LateWrites lateWrites;
     private final DoubtStore doubtStore;
     private final Consumer<String> diverged;
     private final byte[] field;
-    private final long copyId;
-    private final LinkedBlockingQueue<Ending> endings = new LinkedBlockingQueue<>();
-    /** The busy nodes, each with the number of its unanswered transactions. */
-    private final Map<TargetNode, Integer> inFlight = new HashMap<>();
+    private final byte[] checkpoint;
+    private final List<TargetNode> nodes;
+    private final RespBytes collected = new RespBytes();
+    private final LinkedBlockingQueue<Answered> answered = new LinkedBlockingQueue<>();
+    private final Set<TargetNode> busy = new HashSet<>();
 
     /** @param diverged called at once, on an event loop, if a transaction failed and its effect is unknown */
     TransactionSender(
@@ -47,43 +57,56 @@ final class TransactionSender {
             LateWrites lateWrites,
             Consumer<String> diverged) {
         this.queue = queue;
-        this.primaries = session.primaries();
+        this.context = session.context();
         this.doubts = doubts;
         this.lateWrites = lateWrites;
         this.doubtStore = session.doubtStore();
         this.diverged = diverged;
         this.field = TargetStore.fieldBytes(session.shardNumber());
-        this.copyId = copyId;
+        this.checkpoint = Resp.ascii(SlotCheckpoint.beginning(copyId));
+        this.nodes = session.primaries().all();
     }
 
     ApplyQueue<TargetNode> queue() {
         return queue;
     }
 
-    /** Sends a batch to each idle node, and waits a little for replies if some are outstanding. */
-    void sendAndReceive() throws RetryLaterException, InterruptedException {
+    /**
+     * Sends a batch to each idle node, and waits a little for replies if some are outstanding. The caller checks the connections.
+     *
+     * @param mayReadMore whether the stream may have more units already, and the queue has room for them
+     */
+    void sendAndReceive(boolean mayReadMore) throws RetryLaterException, InterruptedException {
         sendAll();
-        if (!inFlight.isEmpty()) {
-            receiveAll();
-            sendAll();
+        if (busy.isEmpty()) {
+            return;
         }
-        checkConnections();
+        if (mayReadMore) {
+            receiveAll(0);
+            sendAll();
+        } else {
+            // Units that arrive meanwhile are read before the next batch.
+            receiveAll(busy.size() < queue.nodes().size() ? REPLY_WAIT_NANOS : LONG_WAIT_NANOS);
+        }
     }
 
     /** Continues until these slots have nothing queued; all slots if null. */
     void drain(@Nullable Set<Integer> slots) throws RetryLaterException, InterruptedException {
         while (slots == null ? !queue.isEmpty() : !queue.isEmpty(slots)) {
             sendAll();
-            receiveAll();
+            receiveAll(LONG_WAIT_NANOS);
             checkConnections();
         }
     }
 
-    /** Processes the finished transactions; waits a little if there is none. */
-    private void receiveAll() throws RetryLaterException, InterruptedException {
-        Ending ending = endings.poll(REPLY_WAIT_NANOS, TimeUnit.NANOSECONDS);
-        for (; ending != null; ending = endings.poll()) {
-            receive(ending);
+    /** Processes the finished transactions; waits if there is none. */
+    private void receiveAll(long waitNanos) throws RetryLaterException, InterruptedException {
+        Answered batch = answered.poll(waitNanos, TimeUnit.NANOSECONDS);
+        for (; batch != null; batch = answered.poll()) {
+            for (Ending ending : batch.endings()) {
+                receive(batch.primary(), ending);
+            }
+            busy.remove(batch.primary());
         }
         doubtStore.send(doubts);
     }
@@ -98,14 +121,14 @@ final class TransactionSender {
     }
 
     private void checkConnections() throws RetryLaterException {
-        for (TargetNode primary : primaries.all()) {
+        for (TargetNode primary : nodes) {
             primary.check();
         }
     }
 
     private void sendAll() throws RetryLaterException, InterruptedException {
-        for (TargetNode primary : primaries.all()) {
-            if (!inFlight.containsKey(primary)) {
+        for (TargetNode primary : queue.nodes()) {
+            if (!busy.contains(primary)) {
                 List<ApplyQueue.Transaction> taken =
                         queue.take(primary, primary.link().distance().batch(BATCH_BYTES));
                 if (!taken.isEmpty()) {
@@ -117,43 +140,66 @@ final class TransactionSender {
 
     private void send(TargetNode primary, List<ApplyQueue.Transaction> transactions)
             throws RetryLaterException, InterruptedException {
-        primary.take(transactions.stream()
-                .mapToInt(transaction -> transaction.commands().size())
-                .sum());
-
-        List<SentTransaction> sent = transactions.stream()
-                .map(transaction -> new SentTransaction(transaction, doubts, this::ended))
-                .toList();
-        ByteBuf out = primary.link()
-                .buffer(sent.stream().mapToInt(SentTransaction::bytes).sum());
+        Batch batch = new Batch(primary, transactions.size());
+        int commands = 0;
         int replies = 0;
-        for (SentTransaction each : sent) {
-            each.writeTo(out, primaries.own(), field, copyId);
-            each.carryIfLarge(primary);
+        long bytes = 0;
+        for (ApplyQueue.Transaction transaction : transactions) {
+            SentTransaction each = new SentTransaction(transaction, doubts, batch.ended);
+            batch.sent.add(each);
+            commands += transaction.commands().size();
             replies += each.replies();
+            bytes += each.bytes();
         }
-        inFlight.put(primary, sent.size());
-        int[] current = {0, 0};
-        primary.send(out, replies, reply -> {
-            SentTransaction each = sent.get(current[0]);
-            each.accept(reply);
-            if (++current[1] == each.replies()) {
-                current[0]++;
-                current[1] = 0;
+        primary.take(commands);
+        ByteBuf out = primary.link().buffer((int) Math.min(bytes, Integer.MAX_VALUE));
+        for (SentTransaction each : batch.sent) {
+            each.writeTo(collected, out, context.checkpointKey(each.slot()), field, checkpoint);
+            each.carryIfLarge(primary);
+        }
+        collected.moveTo(out);
+        busy.add(primary);
+        primary.send(out, replies, batch);
+    }
+
+    /** The transactions that one node has got together. It wakes the copy's thread once. Confined to the event loop when it is sent. */
+    private final class Batch implements Consumer<Reply> {
+        final List<SentTransaction> sent;
+        final Consumer<Ending> ended = this::ended;
+        private final TargetNode primary;
+        private final List<Ending> endings;
+        private int current;
+        private boolean hasFailed;
+
+        Batch(TargetNode primary, int transactions) {
+            this.primary = primary;
+            this.sent = new ArrayList<>(transactions);
+            this.endings = new ArrayList<>(transactions);
+        }
+
+        @Override
+        public void accept(Reply reply) {
+            sent.get(current).accept(reply);
+        }
+
+        private void ended(Ending ending) {
+            current++;
+            if (ending.trouble() != null) {
+                diverged.accept(ending.trouble());
             }
-        });
-    }
-
-    private void ended(Ending ending) {
-        if (ending.trouble() != null) {
-            diverged.accept(ending.trouble());
+            if (!hasFailed) {
+                endings.add(ending);
+                hasFailed = ending.refusal() != null || ending.trouble() != null;
+                if (hasFailed || current == sent.size()) {
+                    answered.add(new Answered(primary, endings));
+                }
+            }
         }
-        endings.add(ending);
     }
 
-    private void receive(Ending ending) throws RetryLaterException, InterruptedException {
+    private void receive(TargetNode primary, Ending ending) throws RetryLaterException, InterruptedException {
         ApplyQueue.Transaction transaction = ending.transaction();
-        TargetNode primary = primaries.of(transaction.slot());
+
         Reply.Failure refusal = ending.refusal();
         if (refusal != null && refusal.isPassing()) {
             throw new RetryLaterException(primary.node() + " answered: " + refusal.text(), refusal.code());
@@ -173,8 +219,5 @@ final class TransactionSender {
             transaction.commands().forEach(command -> doubts.follow(command.database(), command.words()));
         }
         queue.committed(transaction);
-        if (inFlight.merge(primary, -1, Integer::sum) == 0) {
-            inFlight.remove(primary);
-        }
     }
 }

@@ -28,6 +28,7 @@ final class UnitsAhead {
     private final CommandStream stream;
     private final ForeignCommands foreign;
     private final TargetNodes target;
+    private boolean isExhausted;
     private long until = Long.MAX_VALUE;
     /** A unit that has been read, but ends after {@link #until}. */
     private @Nullable Unit held;
@@ -56,14 +57,21 @@ final class UnitsAhead {
         int most = BATCH_UNITS + TRIPS_OF_BATCH * (distance.batch(BATCH_UNITS) - BATCH_UNITS);
         long crossingMillis = target.isSharded() ? TRIPS_OF_CROSSING * distance.millis() : 0;
         long millisLeft = CROSSINGS_MILLIS;
+        isExhausted = true;
         Unit unit = next(waitNanos);
         while (unit != null) {
             units.add(unit);
             room -= unit.to() - unit.from() + (long) ApplyQueue.COMMAND_BYTES * unit.count();
             millisLeft -= crossingMillis == 0 ? 0 : crossingMillis * crossings(unit);
-            unit = units.size() < most && room > 0 && millisLeft > 0 ? next(0) : null;
+            isExhausted = units.size() < most && room > 0 && millisLeft > 0;
+            unit = isExhausted ? next(0) : null;
         }
         return units;
+    }
+
+    /** Whether the last {@link #read} has ended because no further unit was to be had. */
+    boolean isExhausted() {
+        return isExhausted;
     }
 
     private static int crossings(Unit unit) {

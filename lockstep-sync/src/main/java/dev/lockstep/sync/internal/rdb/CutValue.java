@@ -119,10 +119,20 @@ public final class CutValue {
 
     /** Appends its payload. It must {@link #fits fit}, and be {@link #isInMemory}. */
     public void writePayload(ByteBuf out, RestoreStamp stamp) {
+        requireAtHand(stamp);
+        RestorePayload.write(out, stamp, window.data(), window.pinned(), (int) length());
+    }
+
+    /** The same into an array, which has room for {@link #payloadLength} bytes from an index on. */
+    public void writePayload(byte[] out, int at, RestoreStamp stamp) {
+        requireAtHand(stamp);
+        RestorePayload.write(out, at, stamp, window.data(), window.pinned(), (int) length());
+    }
+
+    private void requireAtHand(RestoreStamp stamp) {
         if (!inWindow || !fits(stamp)) {
             throw new IllegalStateException("A value of " + length() + " bytes is not at hand as " + stamp.as());
         }
-        RestorePayload.write(out, stamp, window.data(), window.pinned(), (int) length());
     }
 
     /** Its payload, whatever its size, to be read from the snapshot. It must {@link #fits fit}. */

@@ -49,6 +49,19 @@ public final class RestorePayload {
         footer(out, Crc64.update(Crc64.update(0, code), data, from, length), stamp.version());
     }
 
+    /** The same into an array, from an index on. */
+    static void write(byte[] out, int start, RestoreStamp stamp, byte[] data, int from, int length) {
+        out[start] = (byte) stamp.as().code;
+        System.arraycopy(data, from, out, start + 1, length);
+        int at = start + 1 + length;
+        out[at++] = (byte) stamp.version();
+        out[at++] = (byte) (stamp.version() >>> 8);
+        long crc = Crc64.update(0, out, start, at - start);
+        for (int i = 0; i < Long.BYTES; i++) {
+            out[at + i] = (byte) (crc >>> (8 * i));
+        }
+    }
+
     private static void footer(ByteBuf out, long crc, int version) {
         out.writeShortLE(version);
         out.writeLongLE(Crc64.update(Crc64.update(crc, version & 0xff), version >>> 8));

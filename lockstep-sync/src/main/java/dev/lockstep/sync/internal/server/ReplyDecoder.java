@@ -22,6 +22,10 @@ final class ReplyDecoder {
     private static final int MAX_DEPTH = 32;
     private static final int FIRST_BUFFER_BYTES = 16 << 10;
 
+    private static final long OK_LINE = packed("+OK\r\n");
+    private static final long QUEUED_BEGINNING = packed("+QUEUED\r");
+    private static final long DIGIT_LINE = packed(":\0\r\n");
+
     private final int maxBulk;
     private final boolean resp3;
 
@@ -64,7 +68,10 @@ final class ReplyDecoder {
     @Nullable
     Reply next(ByteBuf in) {
         while (in.isReadable()) {
-            Reply reply = bulk != null ? bulk(in, bulk) : line(in);
+            Reply reply = bulk == null && lineLength == 0 ? frequent(in) : null;
+            if (reply == null) {
+                reply = bulk != null ? bulk(in, bulk) : line(in);
+            }
             if (reply != null) {
                 reply = addToOpenArrays(reply);
             }
@@ -73,6 +80,33 @@ final class ReplyDecoder {
             }
         }
         return null;
+    }
+
+    /** Takes one of the replies that most writes get, by a single read; null if another one comes, or fewer than nine bytes. */
+    private static @Nullable Reply frequent(ByteBuf in) {
+        int at = in.readerIndex();
+        if (in.writerIndex() - at <= Long.BYTES) {
+            return null;
+        }
+        long first = in.getLong(at);
+        if (first >>> 24 == OK_LINE) {
+            in.readerIndex(at + 5);
+            return Reply.Status.OK;
+        }
+        if (first == QUEUED_BEGINNING && in.getByte(at + Long.BYTES) == '\n') {
+            in.readerIndex(at + 9);
+            return Reply.Status.QUEUED;
+        }
+        int digit = (int) (first >>> 48 & 0xff) - '0';
+        if ((first >>> 32 & 0xff00ffffL) == DIGIT_LINE && digit >= 0 && digit <= 9) {
+            in.readerIndex(at + 4);
+            return Reply.Count.of(digit);
+        }
+        return null;
+    }
+
+    private static long packed(String text) {
+        return text.chars().asLongStream().reduce(0, (all, next) -> all << 8 | next);
     }
 
     /** Adds a reply to the open array. Returns the outermost reply if that is now complete, else null. */

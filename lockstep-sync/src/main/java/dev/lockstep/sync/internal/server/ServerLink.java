@@ -66,6 +66,7 @@ public final class ServerLink {
     private final Listener listener;
     private final EventLoop loop;
     private final RoundTrips roundTrips;
+    private final StreamPace pace;
 
     // Confined to the event loop.
     private final ReplyDecoder decoder = new ReplyDecoder(MAX_BULK);
@@ -77,6 +78,8 @@ public final class ServerLink {
     private @Nullable Consumer<ByteBuf> raw;
     private @Nullable String closeReason;
     private @Nullable Envelope envelope;
+    private boolean isPaced;
+    private long pieceBytes;
     private boolean wasUsed;
     private boolean endsWithinRequest;
     private boolean isInTransaction;
@@ -99,7 +102,8 @@ public final class ServerLink {
         }
     }
 
-    ServerLink(Channel channel, NodeAddress node, Listener listener, RoundTrips roundTrips) {
+    ServerLink(Channel channel, NodeAddress node, Listener listener, RoundTrips roundTrips, StreamPace pace) {
+        this.pace = pace;
         this.roundTrips = roundTrips;
         this.channel = channel;
         this.node = node;
@@ -218,6 +222,20 @@ public final class ServerLink {
         write(encoded(command), new Expected(reply -> {}, 1, receiver));
     }
 
+    /** From now on the input may rest for a few milliseconds, together with the other paced links of its opener. */
+    public void pace() {
+        run(() -> isPaced = true);
+    }
+
+    private void restIfDue() {
+        long nanos = isPaced && pieceBytes > 0 ? pace.restAfter(pieceBytes) : 0;
+        pieceBytes = 0;
+        if (nanos > 0 && !lost) {
+            channel.config().setAutoRead(false);
+            loop.schedule(() -> channel.config().setAutoRead(true), nanos, TimeUnit.NANOSECONDS);
+        }
+    }
+
     /** Closes the connection, which also calls {@link Listener#lost}. */
     public void close() {
         channel.close();
@@ -300,6 +318,7 @@ public final class ServerLink {
 
     private void received(ByteBuf bytes) {
         bytesMoved.set(true);
+        pieceBytes += bytes.readableBytes();
         try {
             while (bytes.isReadable() && !lost) {
                 if (raw != null) {
@@ -398,6 +417,11 @@ public final class ServerLink {
             } finally {
                 ReferenceCountUtil.release(message);
             }
+        }
+
+        @Override
+        public void channelReadComplete(ChannelHandlerContext context) {
+            restIfDue();
         }
 
         @Override

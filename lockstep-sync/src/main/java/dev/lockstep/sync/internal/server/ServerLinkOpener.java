@@ -40,6 +40,7 @@ public final class ServerLinkOpener {
     private static final int READ_BYTES = 1 << 20;
 
     private final Deployment deployment;
+    private final StreamPace pace = new StreamPace(System::nanoTime);
 
     public ServerLinkOpener(Deployment deployment) {
         this.deployment = deployment;
@@ -102,7 +103,8 @@ public final class ServerLinkOpener {
                             handler.setHandshakeTimeoutMillis(millis);
                             channel.pipeline().addLast(handler);
                         }
-                        ServerLink link = new ServerLink(channel, node, attempt, new RoundTrips(System::nanoTime));
+                        ServerLink link =
+                                new ServerLink(channel, node, attempt, new RoundTrips(System::nanoTime), pace);
                         channel.pipeline().addLast(link.handler());
                         channel.eventLoop()
                                 .schedule(() -> attempt.timeOut(link, millis), millis, TimeUnit.MILLISECONDS);

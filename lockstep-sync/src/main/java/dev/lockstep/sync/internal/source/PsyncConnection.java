@@ -242,6 +242,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
                 .connected(current.end(), written, settings.wallClock().getAsLong());
         copying = false;
         streaming = true;
+        link().pace();
         owner.setState(new SourceState.Streaming(current));
         acknowledgeRepeatedly(FIRST_ACKNOWLEDGEMENTS);
     }

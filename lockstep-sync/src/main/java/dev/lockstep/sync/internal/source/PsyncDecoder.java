@@ -5,6 +5,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.BitSet;
 
 /**
  * Decodes the reply to PSYNC, however its bytes are split: a line, then the snapshot if there is one, then the stream. Confined to
@@ -61,6 +62,9 @@ final class PsyncDecoder {
     private byte[] marker = new byte[0];
     private int[] fallback = new int[0];
     private int matched;
+
+    /** The pairs of neighbouring bytes in the marker. */
+    private final BitSet pairs = new BitSet();
 
     PsyncDecoder(Intake intake) {
         this.intake = intake;
@@ -155,6 +159,9 @@ final class PsyncDecoder {
         } else if (text.startsWith("$EOF:") && text.length() == 5 + MARKER_LENGTH) {
             marker = text.substring(5).getBytes(StandardCharsets.ISO_8859_1);
             fallback = fallbacks(marker);
+            for (int i = 1; i < MARKER_LENGTH; i++) {
+                pairs.set((marker[i - 1] & 0xff) << 8 | (marker[i] & 0xff));
+            }
             matched = 0;
             phase = Phase.MARKER;
             intake.snapshotBegins(-1);
@@ -186,17 +193,15 @@ final class PsyncDecoder {
         int heldBefore = matched; // bytes of earlier buffers that may begin the marker
         int at = from;
         while (at < end && matched < MARKER_LENGTH) {
-            if (matched == 0) {
-                int next = bytes.indexOf(at, end, marker[0]);
-                if (next < 0) {
-                    at = end;
-                    break;
-                }
-                at = next + 1;
-                matched = 1;
+            if (matched == 0
+                    && end - at >= MARKER_LENGTH
+                    && !pairs.get(bytes.getUnsignedShort(at + MARKER_LENGTH - 2))) {
+                at += MARKER_LENGTH - 1; // a marker that began before there would have that pair
             } else if (bytes.getByte(at) == marker[matched]) {
                 at++;
                 matched++;
+            } else if (matched == 0) {
+                at++;
             } else {
                 matched = fallback[matched - 1];
             }

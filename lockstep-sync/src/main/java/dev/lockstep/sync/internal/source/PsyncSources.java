@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.source;
 
 import dev.lockstep.sync.internal.server.PsyncName;
 import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
@@ -19,14 +20,18 @@ public final class PsyncSources {
     private final ServerAccess source;
     private final SourceSettings settings;
 
+    /** One for all shards, whose streams rest together. */
+    private final ServerLinkOpener opener;
+
     public PsyncSources(ServerAccess source, PsyncName psync, LongSupplier wallClock) {
         this.source = source;
+        this.opener = source.opener();
         this.settings = SourceSettings.of(
                 "lockstep-sync", source.deployment().mode() == Deployment.Mode.SENTINEL, wallClock, psync);
     }
 
     public PsyncSource of(String shard, Spool spool, SourceListener listener) {
-        return new PsyncSource(source.opener(), source.nextLoop(), nodesOf(shard), spool, settings, listener);
+        return new PsyncSource(opener, source.nextLoop(), nodesOf(shard), spool, settings, listener);
     }
 
     private PsyncSource.Nodes nodesOf(String name) {

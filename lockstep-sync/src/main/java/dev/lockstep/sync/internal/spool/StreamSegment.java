@@ -31,6 +31,10 @@ final class StreamSegment {
 
     private volatile long size;
     private @Nullable FileChannel writing;
+
+    /** Whether the position of {@link #writing} is known to be {@link #size}, which saves a system call. */
+    private boolean isAtEnd;
+
     private final ByteBuffer head = ByteBuffer.allocateDirect(BLOCK_HEAD);
     private final CRC32C crc = new CRC32C();
 
@@ -115,6 +119,7 @@ final class StreamSegment {
         if (channel == null) {
             channel = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
             writing = channel;
+            isAtEnd = false;
         }
         ByteBuffer[] content = bytes.nioBuffers(index, length);
         crc.reset();
@@ -126,7 +131,10 @@ final class StreamSegment {
         System.arraycopy(content, 0, block, 1, content.length);
         long place = size;
         try {
-            channel.position(place);
+            if (!isAtEnd) {
+                channel.position(place);
+            }
+            isAtEnd = false;
             for (long left = BLOCK_HEAD + (long) length; left > 0; ) {
                 left -= channel.write(block);
             }
@@ -134,6 +142,7 @@ final class StreamSegment {
             cutBack(channel, place, e);
             throw e;
         }
+        isAtEnd = true;
         addToIndex(offset, place);
         size = place + BLOCK_HEAD + length;
         end = offset + length;

@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.command.ExpectedReply;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.outlet.MemoryBudget;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import java.nio.charset.StandardCharsets;
@@ -89,6 +90,15 @@ class KeysInDoubtTest {
         doubts.repaired(key(0, "new"));
         doubts.repaired(key(0, "stored"));
         assertThat(doubts.isEmpty()).isTrue();
+    }
+
+    @Test
+    void aSmallShareOfTheHeapHoldsFewer() {
+        KeysInDoubt few = new KeysInDoubt(Selection.ALL, () -> MemoryBudget.LISTED_KEY_BYTES);
+        few.add(key(0, "first"));
+        assertThatThrownBy(() -> few.add(key(0, "second")))
+                .isInstanceOf(DivergenceException.class)
+                .hasMessageContaining("-Xmx");
     }
 
     @Test
