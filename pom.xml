@@ -53,6 +53,8 @@
     <tests.at-once>5</tests.at-once>
     <!-- A JVM of tests lives for a minute: the optimising compiler would take half of its processor time. -->
     <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
+    <!-- The compiler's default. With "inline" the JVM need not generate classes for each "+" while the command starts. -->
+    <string.concat>indyWithConstants</string.concat>
     <!-- Of the jars that bundle their dependencies. -->
     <main.class>dev.lockstep.cli.Main</main.class>
     <!-- Hashing all dependencies takes seconds for each module, so the daily build makes only the command's bill of materials. -->
@@ -402,6 +404,7 @@
             <compilerArgs>
               <arg>-Xlint:all,-processing,-serial,-classfile</arg>
               <arg>-Werror</arg>
+              <arg>-XDstringConcat=${string.concat}</arg>
             </compilerArgs>
           </configuration>
         </plugin>

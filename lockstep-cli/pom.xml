@@ -12,6 +12,7 @@
   <description>The lockstep command.</description>
 
   <properties>
+    <string.concat>inline</string.concat>
     <module.name>dev.lockstep.cli</module.name>
     <!-- not published -->
     <maven.javadoc.skip>true</maven.javadoc.skip>

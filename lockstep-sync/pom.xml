@@ -13,6 +13,7 @@
   <description>One deployment kept equal to another through crashes, failovers and different sharding; and verified.</description>
 
   <properties>
+    <string.concat>inline</string.concat>
     <module.name>dev.lockstep.sync</module.name>
   </properties>
 

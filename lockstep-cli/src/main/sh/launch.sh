@@ -51,14 +51,14 @@ find_java() {
 archive_classes() {
   local archive=${1%/*}/classes.jsa
   rm -f "$archive"
-  "$java_home/bin/java" -XX:ArchiveClassesAtExit="$archive.part" -Xlog:disable -jar "$1" \
+  "$java_home/bin/java" -XX:ArchiveClassesAtExit="$archive.part" -Xlog:disable -cp "$1" dev.lockstep.cli.ClassArchive \
     status --color always 'redis-sentinel://127.0.0.1:1#warm-up' >/dev/null 2>&1 || true
   if [ -f "$archive.part" ]; then mv -f "$archive.part" "$archive"; fi
 }
 
 # launch NAME JAR ARGUMENT...: becomes the JVM, so that a signal to this process is a signal to the JVM. The help shows NAME.
 launch() {
-  local typed=$1 jar=$2 archive=${2%/*}/classes.jsa terminals options
+  local typed=$1 jar=$2 archive=${2%/*}/classes.jsa terminals options for_data
   shift 2
   # In a locale that knows only ASCII, as under cron, Java would read question marks for all other letters of names and patterns.
   case $(locale charmap 2>/dev/null) in
@@ -72,8 +72,13 @@ launch() {
   # Nobody records the events of these libraries, and preparing them takes a tenth of a short command's time.
   options+=(-Dio.lettuce.core.jfr=false -Dio.netty.jfr.enabled=false)
   if [ -f "$archive" ]; then options+=(-XX:SharedArchiveFile="$archive"); fi
-  # The optimising compiler and a parallel collector take more than they give, but where much is computed for minutes.
+  # The optimising compiler halves the cost of a write or a key. With its usual thresholds and inlining it would also compile what only
+  # the start runs, and take more processor time than a copy of a million keys.
+  for_data=(-XX:+UseSerialGC -XX:Tier4InvocationThreshold=100000 -XX:Tier4MinInvocationThreshold=20000
+    -XX:Tier4CompileThreshold=200000 -XX:Tier4BackEdgeThreshold=1000000 -XX:FreqInlineSize=100 -XX:InlineSmallCode=1000)
+  # For the other commands, that compiler and a parallel collector take more than they give. Only a drill computes for minutes.
   case "$* " in
+    'sync '* | 'verify '* | 'backup '* | 'restore '*) options+=("${for_data[@]}") ;;
     drill*--workload?database*) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC) ;; # its callers mostly wait
     'drill '*) ;;
     # Without these options, the size of watch would follow the machine's, and it would outlive threads that ran out of memory.
