@@ -96,15 +96,15 @@ public final class BackupCost {
         Path folder = primary.directory().resolve("backup");
         ServerCounters primaryBefore = ServerCounters.of(primary);
         ServerCounters replicaBefore = ServerCounters.of(replica);
-        CopyMethod.Cost backupCost = new CopyMethod.Cost(0, 0, 0, 0);
+        CopyMethod.Cost backupCost = new CopyMethod.Cost(0, 0, 0);
         double rate;
         if (way == Way.LOCKSTEP) {
             try (BackupProcess backup = BackupProcess.backUp(primary.port(), folder, options.number("--heap"))) {
                 rate = write();
                 backup.awaitMoment();
-                backupCost = backup.end().cost(0);
+                backupCost = backup.end().cost();
             }
-            LockstepCopier.remove(folder);
+            Servers.remove(folder);
         } else {
             if (way == Way.BGSAVE) {
                 primary.command("BGSAVE");

@@ -60,9 +60,9 @@ final class BackupProcess implements AutoCloseable {
         long began = System.currentTimeMillis();
         Path folder = Path.of(arguments[1]);
         if (arguments[0].equals("restore")) {
-            Restore.latest(folder).to(LockstepCopier.deployment(arguments[2])).run();
+            Restore.latest(folder).to(Servers.deployment(arguments[2])).run();
         } else {
-            backUpUntilInputEnds(Backup.of(LockstepCopier.deployment(arguments[2]), folder));
+            backUpUntilInputEnds(Backup.of(Servers.deployment(arguments[2]), folder));
         }
         System.out.println(ProcessUsage.since(began));
     }

@@ -14,10 +14,9 @@ interface CopyMethod {
     /**
      * The cost of one copy.
      *
-     * @param seconds the duration of the copy itself
-     * @param startSeconds the start-up time of the JVM before the copy; 0 if the method needs no JVM
+     * @param seconds the duration of the copy
      * @param cpuSeconds the CPU time of the copying process
      * @param peakMegabytes the peak memory of the copying process
      */
-    record Cost(double seconds, double startSeconds, double cpuSeconds, double peakMegabytes) {}
+    record Cost(double seconds, double cpuSeconds, double peakMegabytes) {}
 }

@@ -109,7 +109,7 @@ public final class CutOverDowntime {
         try (Application application = new Application()) {
             return byOrder ? byOrder(settings, application) : byRestart(settings, application);
         } finally {
-            LockstepCopier.remove(spool);
+            Servers.remove(spool);
         }
     }
 

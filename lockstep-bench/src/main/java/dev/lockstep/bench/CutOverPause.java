@@ -118,7 +118,7 @@ public final class CutOverPause {
             stopped.set(true);
             source.primary().command("CLIENT", "UNPAUSE");
             load.join();
-            LockstepCopier.remove(spool);
+            Servers.remove(spool);
         }
     }
 

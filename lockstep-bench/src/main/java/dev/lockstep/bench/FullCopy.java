@@ -9,7 +9,7 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.args.FlushMode;
 
 /**
- * Measures full copies of the same data from one server to another: by Lockstep in its own process, by {@code REPLICAOF}, and by a
+ * Measures full copies of the same data from one server to another: by {@code lockstep sync}, by {@code REPLICAOF}, and by a
  * copier built on redis-replicator.
  *
  * <p>Prints a Markdown table for each data set; the contenders take {@link Turns}.
@@ -27,7 +27,6 @@ public final class FullCopy {
     private static final List<ResultTable.Column> FIGURES = List.of(
             new ResultTable.Column("keys/s", 0, false),
             new ResultTable.Column("seconds", 2, true),
-            new ResultTable.Column("JVM start, s", 2, false),
             new ResultTable.Column("copier's CPU, s", 2, false),
             new ResultTable.Column("copier's peak memory, MB", 0, false),
             new ResultTable.Column("target's CPU, s", 2, false));
@@ -43,10 +42,11 @@ public final class FullCopy {
 
     static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         Options options = Options.parse(FullCopy.class, OPTIONS, arguments);
+        SyncProcess.prepare();
         Servers servers = new Servers(0, 0);
         int heap = options.number("--heap");
         List<CopyMethod> methods = List.of(
-                new ProcessCopy("Lockstep", LockstepCopier.class, heap),
+                new LockstepCopy(heap),
                 new NativeCopy("REPLICAOF, as by default", "disabled"),
                 new NativeCopy("REPLICAOF, repl-diskless-load swapdb", "swapdb"),
                 new ProcessCopy("redis-replicator", ReplicatorCopier.class, heap));
@@ -84,22 +84,23 @@ public final class FullCopy {
 
     private static double[] copied(CopyMethod method, int keys, LocalServer source, LocalServer target)
             throws InterruptedException, IOException {
-        empty(target);
+        empty(target); // not on the account of the copy
         double before = Servers.cpuSeconds(target.pid());
-        CopyMethod.Cost taken = method.copy(source, target);
+        CopyMethod.Cost taken = copy(method, keys, source, target);
         double cpu = Servers.cpuSeconds(target.pid()) - before;
+        return new double[] {keys / taken.seconds(), taken.seconds(), taken.cpuSeconds(), taken.peakMegabytes(), cpu};
+    }
+
+    /** Empties the target, copies, and fails unless the target then has so many keys. */
+    static CopyMethod.Cost copy(CopyMethod method, int keys, LocalServer source, LocalServer target)
+            throws InterruptedException, IOException {
+        empty(target);
+        CopyMethod.Cost taken = method.copy(source, target);
         long held = target.command("DBSIZE") instanceof Long number ? number : 0;
         if (held < keys || held > keys + MOST_OWN_KEYS) {
             throw new IllegalStateException(method.name() + " copied " + held + " of " + keys + " keys");
         }
-        return new double[] {
-            keys / taken.seconds(),
-            taken.seconds(),
-            taken.startSeconds(),
-            taken.cpuSeconds(),
-            taken.peakMegabytes(),
-            cpu
-        };
+        return taken;
     }
 
     private static void empty(LocalServer server) {

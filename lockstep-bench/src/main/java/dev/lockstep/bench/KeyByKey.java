@@ -82,7 +82,7 @@ public final class KeyByKey {
                 100 * (cpuSeconds(source) - afterCopy) / ((System.nanoTime() - copied) / 1e9)
             };
         } finally {
-            LockstepCopier.remove(spool);
+            Servers.remove(spool);
         }
     }
 

@@ -29,7 +29,7 @@ record NativeCopy(String name, String load) implements CopyMethod {
         }
         double seconds = (System.nanoTime() - since) / 1e9;
         target.command("REPLICAOF", "NO", "ONE");
-        return new Cost(seconds, 0, 0, 0);
+        return new Cost(seconds, 0, 0);
     }
 
     private static boolean isInStep(LocalServer target) {

@@ -3,13 +3,16 @@ package dev.lockstep.bench;
 import dev.lockstep.local.LocalServer;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
- * A copy in its own JVM, with the JVM options that the {@code lockstep} command uses.
+ * A copy in its own JVM, with the JVM options that {@code lockstep sync}, {@code backup} and {@code restore} use.
  *
  * @param main the main class, which gets the ports of source and target as arguments
  */
@@ -26,22 +29,27 @@ record ProcessCopy(String name, Class<?> main, int heapMegabytes) implements Cop
             if (!process.waitFor(BOUND_MINUTES, TimeUnit.MINUTES) || process.exitValue() != 0) {
                 throw new IllegalStateException(name + " failed: " + output);
             }
-            return ProcessUsage.parse(output).cost(launchedAt);
+            return ProcessUsage.parse(output).costSince(launchedAt);
         } finally {
             process.destroy(); // so that it removes its folder
         }
     }
 
+    private static List<String> launchersOptions() throws IOException {
+        Path launcher = SyncProcess.checkout().resolve("lockstep-cli/src/main/sh/launch.sh");
+        Matcher options = Pattern.compile("for_data=\\(([^)]*)\\)").matcher(Files.readString(launcher));
+        if (!options.find()) {
+            throw new IllegalStateException(launcher + " has no options for_data");
+        }
+        return List.of(options.group(1).trim().split("\\s+"));
+    }
+
     /** Starts a JVM with this class path. The caller can read its standard output. */
     static Process start(Class<?> main, int heapMegabytes, Object... arguments) throws IOException {
         List<String> command = new ArrayList<>(List.of(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-Xmx" + heapMegabytes + "m",
-                "-XX:TieredStopAtLevel=1",
-                "-XX:+UseSerialGC",
-                "-cp",
-                System.getProperty("java.class.path"),
-                main.getName()));
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-Xmx" + heapMegabytes + "m"));
+        command.addAll(launchersOptions());
+        command.addAll(List.of("-cp", System.getProperty("java.class.path"), main.getName()));
         for (Object argument : arguments) {
             command.add(argument.toString());
         }

@@ -43,9 +43,14 @@ record ProcessUsage(long began, long millis, long cpuMillis, long peakKilobytes)
                 Long.parseLong(line.group(4)));
     }
 
+    /** From its main method on. */
+    CopyMethod.Cost cost() {
+        return costSince(began);
+    }
+
     /** @param launchedAt when the process was launched, in milliseconds since 1970 */
-    CopyMethod.Cost cost(long launchedAt) {
-        return new CopyMethod.Cost(millis / 1e3, (began - launchedAt) / 1e3, cpuMillis / 1e3, peakKilobytes / 1024.0);
+    CopyMethod.Cost costSince(long launchedAt) {
+        return new CopyMethod.Cost((began - launchedAt + millis) / 1e3, cpuMillis / 1e3, peakKilobytes / 1024.0);
     }
 
     @Override

@@ -106,6 +106,6 @@ final class Products implements AutoCloseable {
     public void close() throws IOException {
         pool.close();
         postgres.close();
-        LockstepCopier.remove(folder);
+        Servers.remove(folder);
     }
 }

@@ -103,7 +103,7 @@ public final class RestoreSpeed {
     private void handFilesTo(LocalServer server) throws IOException, InterruptedException {
         Path directory = server.directory();
         server.kill();
-        LockstepCopier.remove(directory.resolve("appendonlydir"));
+        Servers.remove(directory.resolve("appendonlydir"));
         Path shard = Restore.latest(folder)
                 .into(directory.resolve("restored"), LoadListener.NONE)
                 .get(0)
@@ -115,7 +115,7 @@ public final class RestoreSpeed {
         double before = Servers.cpuSeconds(target.pid());
         try (Jedis jedis = Servers.jedis(target);
                 BackupProcess restore = BackupProcess.restore(folder, target.port(), heap)) {
-            CopyMethod.Cost cost = restore.end().cost(0);
+            CopyMethod.Cost cost = restore.end().cost();
             double cpu = Servers.cpuSeconds(target.pid()) - before;
             requireAll(jedis);
             jedis.flushAll(FlushMode.SYNC);

@@ -5,7 +5,12 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Deployment;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Comparator;
+import java.util.stream.Stream;
 import redis.clients.jedis.Jedis;
 
 /**
@@ -36,6 +41,24 @@ record Servers(int shards, int replicas) {
     /** Has a long connect timeout, because a new JVM on a busy machine may need seconds for its first connection. */
     static Deployment.Builder deployment(LocalDeployment servers) {
         return Deployment.parse(servers.uri()).toBuilder().connectTimeout(Duration.ofSeconds(10));
+    }
+
+    /** The server at a port, with as much patience. */
+    static Deployment deployment(String port) {
+        return Deployment.parse("redis://127.0.0.1:" + port).toBuilder()
+                .connectTimeout(Duration.ofSeconds(10))
+                .timeout(Duration.ofSeconds(30))
+                .build();
+    }
+
+    static void remove(Path folder) {
+        try (Stream<Path> all = Files.walk(folder)) {
+            for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
+                Files.deleteIfExists(path);
+            }
+        } catch (IOException e) {
+            System.err.println(folder + " is left: " + e);
+        }
     }
 
     static Lockstep connect(LocalDeployment servers) {

@@ -2,11 +2,8 @@ package dev.lockstep.bench;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStreamReader;
 import java.io.PrintStream;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -73,18 +70,9 @@ public final class SyncLag {
                             "REPLICAOF",
                             "127.0.0.1",
                             Integer.toString(source.primary().port()));
-            Process copier = ProcessCopy.start(
-                    LockstepCopier.class,
-                    options.number("--heap"),
-                    source.primary().port(),
-                    target.primary().port(),
-                    LockstepCopier.FOLLOW);
+            SyncProcess.prepare();
             SyncLag lag = new SyncLag(source);
-            try (BufferedReader output =
-                    new BufferedReader(new InputStreamReader(copier.getInputStream(), StandardCharsets.UTF_8))) {
-                if (!LockstepCopier.LIVE.equals(output.readLine())) {
-                    throw new IllegalStateException("Lockstep is not in step");
-                }
+            try (SyncProcess copier = SyncProcess.live(source, target, "-Xmx" + options.number("--heap") + "m")) {
                 lag.follow("Lockstep", target.primary(), copier.pid());
                 lag.follow("REPLICAOF", replica.dataNodes().get(0), 0);
                 int only = options.number("--rate");
@@ -95,17 +83,12 @@ public final class SyncLag {
                 for (int rate : rates) {
                     evidence.add(lag.measure(rate, options));
                 }
-                copier.getOutputStream().close();
-                out.printf(
-                        "%nThe copying process used at most %d MB of memory.%n",
-                        ProcessUsage.parse(String.valueOf(output.readLine())).peakKilobytes() / 1024);
+                out.printf("%nThe copying process used at most %.0f MB of memory.%n", copier.peakMegabytes());
             } finally {
                 lag.writes.close();
                 for (Follower follower : lag.followers) {
                     follower.watch().end();
                 }
-                copier.destroy();
-                copier.waitFor();
             }
             evidence.write();
             return evidence;

@@ -1,0 +1,304 @@
+package dev.lockstep.bench;
+
+import dev.lockstep.bench.ResultTable.Column;
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import dev.lockstep.topology.internal.InfoText;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import redis.clients.jedis.Jedis;
+
+/**
+ * Measures what {@code lockstep sync} costs for a write, and how that grows with the shards and the keys.
+ *
+ * <p>Prints a Markdown table for each part; the contenders take {@link Turns}.
+ */
+public final class CopyScale {
+
+    private static final List<Options.Spec> OPTIONS = List.of(
+            new Options.Spec("--part", "1 a write, 2 shards, 3 threads, 4 keys, 5 a stalled target; 0 for all", 0, 0),
+            new Options.Spec("--rounds", "counted rounds", 3, 1),
+            new Options.Spec("--warmups", "rounds before, not counted", 0, 0),
+            new Options.Spec("--percent", "of the usual numbers of shards, writes and keys", 100, 1),
+            new Options.Spec("--heap", "of the copying process, in MB", 256, 32));
+
+    private static final int KEYS = 100_000;
+    private static final int VALUE_BYTES = 100;
+    private static final int RATE = 75_000;
+    private static final int PIPELINE = 16;
+
+    private final Options options;
+    private final Results results;
+    private final String heap;
+
+    /** A live copy with its servers and its writer. */
+    private final class Copy implements AutoCloseable {
+        final LocalDeployment source;
+        final LocalDeployment target;
+        final SyncProcess sync;
+        final SetLoad load;
+        private final List<AutoCloseable> opened = new ArrayList<>();
+
+        /** A side with one shard is a single server. */
+        Copy(int from, int to, int pipeline, String java) throws IOException, InterruptedException {
+            try {
+                source = opened(servers(from));
+                target = opened(servers(to));
+                sync = opened(SyncProcess.live(source, target, heap + java));
+                load = opened(new SetLoad(source, target, sized(KEYS), VALUE_BYTES, pipeline));
+            } catch (IOException | InterruptedException | RuntimeException e) {
+                close();
+                throw e;
+            }
+        }
+
+        private <T extends AutoCloseable> T opened(T resource) {
+            opened.add(0, resource);
+            return resource;
+        }
+
+        /** The microseconds of processor time that the copier and the target have spent on each write. */
+        double[] write(int writes, int perSecond) throws IOException, InterruptedException {
+            double copier = sync.cpuSeconds();
+            double servers = targetSeconds();
+            load.write(writes, perSecond);
+            load.awaitCopied(sync);
+            return new double[] {(sync.cpuSeconds() - copier) * 1e6 / writes, (targetSeconds() - servers) * 1e6 / writes
+            };
+        }
+
+        private double targetSeconds() {
+            return target.dataNodes().stream()
+                    .mapToDouble(node -> Servers.cpuSeconds(node.pid()))
+                    .sum();
+        }
+
+        @Override
+        public void close() {
+            for (AutoCloseable resource : opened) {
+                try {
+                    resource.close();
+                } catch (Exception e) {
+                    System.err.println(resource + " is left: " + e);
+                }
+            }
+        }
+
+        @Override
+        public String toString() {
+            return source.dataNodes().size() + " shards to "
+                    + target.dataNodes().size();
+        }
+    }
+
+    private CopyScale(Options options, PrintStream out) {
+        this.options = options;
+        this.heap = "-Xmx" + options.number("--heap") + "m";
+        try (LocalDeployment any = servers(1)) {
+            this.results = new Results(
+                    "sync-scale",
+                    "The copying process has a heap of " + options.number("--heap") + " MB; " + any.serverVersion(),
+                    options,
+                    out);
+        }
+    }
+
+    public static void main(String... arguments) throws InterruptedException, IOException {
+        run(System.out, arguments);
+    }
+
+    static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
+        Options options = Options.parse(CopyScale.class, OPTIONS, arguments);
+        SyncProcess.prepare();
+        CopyScale scale = new CopyScale(options, out);
+        int only = options.number("--part");
+        for (int part = 1; part <= 5; part++) {
+            if (only == 0 || only == part) {
+                switch (part) {
+                    case 1 -> scale.oneWrite();
+                    case 2 -> scale.moreShards();
+                    case 3 -> scale.threads();
+                    case 4 -> scale.moreKeys();
+                    default -> scale.stalledTarget();
+                }
+            }
+        }
+        scale.results.write();
+        return scale.results;
+    }
+
+    /** The output buffer of a source must hold a round that is written faster than it is copied. */
+    private static LocalDeployment servers(int shards) {
+        // Nodes get to know each other sooner with a short timeout. Afterwards it would only make them talk, and fail
+        // under load.
+        LocalRedis plan = shards == 1
+                ? LocalRedis.standalone()
+                : LocalRedis.cluster().shards(shards).replicas(0).nodeTimeout(Duration.ofMillis(1_000 + 100L * shards));
+        LocalDeployment servers = plan.config("appendonly", "no")
+                .config("client-output-buffer-limit", "replica 0 0 0")
+                .startWithin(Duration.ofMinutes(3))
+                .start();
+        servers.dataNodes().forEach(node -> node.command("CONFIG", "SET", "cluster-node-timeout", "60000"));
+        return servers;
+    }
+
+    private int sized(int usual) {
+        return (int) Math.max(2, (long) usual * options.number("--percent") / 100);
+    }
+
+    private static String text(String format, Object... values) {
+        return String.format(Locale.ROOT, format, values);
+    }
+
+    /** Both figures of a round come from the same writes. */
+    private void oneWrite() throws IOException, InterruptedException {
+        int writes = sized(2_000_000);
+        List<double[]> copier = new ArrayList<>();
+        List<double[]> target = new ArrayList<>();
+        try (Copy copy = new Copy(1, 1, 64, "")) {
+            copy.write(writes, 0);
+            for (int round = 0; round < options.number("--rounds"); round++) {
+                double[] micros = copy.write(writes, 0);
+                copier.add(new double[] {micros[0]});
+                target.add(new double[] {micros[1]});
+            }
+        }
+        Map<String, List<double[]>> rounds = new LinkedHashMap<>();
+        rounds.put("Lockstep", copier);
+        rounds.put("The target", target);
+        results.add(new ResultTable(
+                text("%,d SETs of %d bytes", writes, VALUE_BYTES),
+                List.of(new Column("CPU for a write, µs", 2, true)),
+                rounds));
+    }
+
+    private void moreShards() throws IOException, InterruptedException {
+        try (Copy many = new Copy(sized(24), sized(6), PIPELINE, "");
+                Copy few = new Copy(sized(3), sized(3), PIPELINE, "")) {
+            warmUp(many);
+            warmUp(few);
+            results.compare(
+                    text("%,d SETs/s in pipelines of %d", RATE, PIPELINE),
+                    List.of(new Column("copier's CPU for a write, µs", 2, true), new Column("target's, µs", 2, false)),
+                    List.of(many, few),
+                    Copy::toString,
+                    copy -> copy.write(sized(4 * RATE), RATE));
+        }
+    }
+
+    /** Until the JVM has compiled what runs for each write and for each batch. */
+    private void warmUp(Copy copy) throws IOException, InterruptedException {
+        copy.write(sized(20 * RATE), RATE);
+    }
+
+    private void threads() throws IOException, InterruptedException {
+        List<double[]> rounds = new ArrayList<>();
+        try (Copy copy = new Copy(sized(12), sized(3), PIPELINE, " -XX:ActiveProcessorCount=8")) {
+            warmUp(copy);
+            for (int round = 0; round < options.number("--rounds"); round++) {
+                Map<String, Double> before = copy.sync.threadSeconds();
+                copy.write(sized(4 * RATE), RATE);
+                Map<String, Double> spent = new HashMap<>(copy.sync.threadSeconds());
+                spent.replaceAll((thread, seconds) -> seconds - before.getOrDefault(thread, 0.0));
+                rounds.add(new double[] {
+                    largestShare(spent, ""),
+                    largestShare(spent, "lockstep-copy"),
+                    largestShare(spent, "lockstep-source"),
+                    largestShare(spent, "lockstep-target")
+                });
+            }
+            results.add(new ResultTable(
+                    text("%,d SETs/s; the JVM is told of 8 processors", RATE),
+                    List.of(
+                            new Column("busiest thread, % of the copier's CPU", 0, false),
+                            new Column("busiest of a shard, %", 0, false),
+                            new Column("of the source's streams, %", 0, false),
+                            new Column("of the target's connections, %", 0, false)),
+                    Map.of(copy.toString(), rounds)));
+        }
+    }
+
+    private static double largestShare(Map<String, Double> threads, String name) {
+        double all = threads.values().stream().mapToDouble(Double::doubleValue).sum();
+        return 100
+                * threads.entrySet().stream()
+                        .filter(thread -> thread.getKey().contains(name))
+                        .mapToDouble(Map.Entry::getValue)
+                        .max()
+                        .orElse(0)
+                / all;
+    }
+
+    private void moreKeys() throws IOException, InterruptedException {
+        int keys = sized(500_000);
+        CopyMethod method = new LockstepCopy(options.number("--heap"));
+        try (LocalDeployment large = servers(1);
+                LocalDeployment small = servers(1);
+                LocalDeployment target = servers(1)) {
+            Map<LocalServer, Integer> sources = Map.of(large.primary(), 10 * keys, small.primary(), keys);
+            sources.forEach((source, count) -> {
+                try (Jedis jedis = Servers.jedis(source)) {
+                    CopyData.INCOMPRESSIBLE.fill(jedis, count);
+                }
+            });
+            results.compare(
+                    "Full copy of strings",
+                    List.of(
+                            new Column("seconds", 2, true),
+                            new Column("copier's peak memory, MB", 0, true),
+                            new Column("copier's CPU, s", 2, false)),
+                    List.of(large.primary(), small.primary()),
+                    source -> text("%,d keys", sources.get(source)),
+                    source -> {
+                        CopyMethod.Cost cost =
+                                FullCopy.copy(method, sources.getOrDefault(source, 0), source, target.primary());
+                        return new double[] {cost.seconds(), cost.peakMegabytes(), cost.cpuSeconds()};
+                    });
+        }
+    }
+
+    /** One round, which fails if the copy does not go on. */
+    private void stalledTarget() throws IOException, InterruptedException {
+        Map<String, List<double[]>> rounds = new LinkedHashMap<>();
+        for (int shards : List.of(sized(100), sized(20))) {
+            try (Copy copy = new Copy(shards, sized(3), PIPELINE, "");
+                    SetLoad large = new SetLoad(copy.source, copy.target, 20 * shards, 10_000, 10)) {
+                List<LocalServer> targets = copy.target.primaries();
+                targets.forEach(node -> node.command("CLIENT", "PAUSE", "600000", "WRITE"));
+                copy.load.write((long) shards * sized(5_000), 0);
+                large.write((long) shards * sized(2_000), 0);
+                Thread.sleep(sized(5_000));
+                targets.forEach(node -> node.command("CLIENT", "UNPAUSE"));
+                long since = System.nanoTime();
+                large.awaitCopied(copy.sync);
+                copy.load.awaitCopied(copy.sync);
+                double seconds = (System.nanoTime() - since) / 1e9;
+                copy.sync.awaitLive(shards);
+                double again = copy.source.primaries().stream()
+                                .mapToLong(CopyScale::fullCopies)
+                                .sum()
+                        - shards;
+                rounds.put(copy.toString(), List.of(new double[] {copy.sync.peakMegabytes(), seconds, again}));
+            }
+        }
+        results.add(new ResultTable(
+                text("%,d SETs of %d bytes and %,d of 10 KB for each shard", sized(5_000), VALUE_BYTES, sized(2_000)),
+                List.of(
+                        new Column("copier's peak memory, MB", 0, true),
+                        new Column("seconds to catch up", 1, false),
+                        new Column("new full copies", 0, false)),
+                rounds));
+    }
+
+    private static long fullCopies(LocalServer primary) {
+        return new InfoText(String.valueOf(primary.command("INFO", "stats"))).number("sync_full", -1);
+    }
+}

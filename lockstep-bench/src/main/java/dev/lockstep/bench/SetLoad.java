@@ -1,0 +1,120 @@
+package dev.lockstep.bench;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalServer;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.util.JedisClusterCRC16;
+
+/** Writes {@code SET}s to the shards of a source in turn. They are encoded beforehand and not answered, so the writer costs little. */
+final class SetLoad implements AutoCloseable {
+
+    private static final int SLOTS = 16_384;
+
+    /** The primary of each slot of the target. */
+    private final LocalServer[] owners = new LocalServer[SLOTS];
+
+    private final int pipeline;
+    private final List<Shard> shards = new ArrayList<>();
+
+    /** @param mark a key of the shard, whose value shows how far the target has come */
+    private record Shard(Socket socket, List<byte[]> pipelines, String mark) {}
+
+    /**
+     * @param keys about how many different ones, in all slots
+     * @param pipeline how many commands go to a shard together
+     */
+    SetLoad(LocalDeployment source, LocalDeployment target, int keys, int valueBytes, int pipeline) throws IOException {
+        List<LocalServer> targets = target.primaries();
+        targets.forEach(node -> slotsOf(node, targets.size() > 1).stream().forEach(slot -> owners[slot] = node));
+        this.pipeline = pipeline;
+        String value = "v".repeat(valueBytes);
+        List<LocalServer> primaries = source.primaries();
+        for (LocalServer primary : primaries) {
+            BitSet owned = slotsOf(primary, primaries.size() > 1);
+            List<String> names = new ArrayList<>();
+            for (int i = 0; names.size() <= Math.max(pipeline, keys / primaries.size()); i++) {
+                String name = "key:" + i;
+                if (owned.get(JedisClusterCRC16.getSlot(name))) {
+                    names.add(name);
+                }
+            }
+            List<byte[]> pipelines = new ArrayList<>();
+            for (int first = 1; first + pipeline <= names.size(); first += pipeline) {
+                ByteArrayOutputStream commands = new ByteArrayOutputStream();
+                names.subList(first, first + pipeline)
+                        .forEach(name -> commands.writeBytes(encoded("SET", name, value)));
+                pipelines.add(commands.toByteArray());
+            }
+            Socket socket = new Socket(primary.host(), primary.port());
+            shards.add(new Shard(socket, pipelines, names.get(0)));
+            socket.setTcpNoDelay(true);
+            socket.getOutputStream().write(encoded("CLIENT", "REPLY", "OFF"));
+        }
+    }
+
+    /** A new cluster gives each shard one range. */
+    private static BitSet slotsOf(LocalServer primary, boolean sharded) {
+        String range = !sharded
+                ? "0-" + (SLOTS - 1)
+                : String.valueOf(primary.command("CLUSTER", "NODES"))
+                        .replaceFirst("(?s).*myself[^\\n]* (\\d+-\\d+)\\s.*", "$1");
+        String[] ends = range.split("-", -1);
+        BitSet owned = new BitSet();
+        owned.set(Integer.parseInt(ends[0]), Integer.parseInt(ends[1]) + 1);
+        return owned;
+    }
+
+    private static byte[] encoded(String... words) {
+        StringBuilder text = new StringBuilder("*" + words.length + "\r\n");
+        for (String word : words) {
+            text.append('$').append(word.length()).append("\r\n").append(word).append("\r\n");
+        }
+        return text.toString().getBytes(StandardCharsets.US_ASCII);
+    }
+
+    /** @param perSecond 0 for as fast as the source takes them */
+    void write(long writes, int perSecond) throws IOException {
+        long begun = System.nanoTime();
+        for (long turn = 0; turn * pipeline < writes; turn++) {
+            long early = perSecond == 0 ? 0 : begun + turn * pipeline * 1_000_000_000L / perSecond - System.nanoTime();
+            if (early > 0) {
+                LockSupport.parkNanos(early);
+            }
+            Shard shard = shards.get((int) (turn % shards.size()));
+            List<byte[]> pipelines = shard.pipelines();
+            shard.socket().getOutputStream().write(pipelines.get((int) (turn / shards.size() % pipelines.size())));
+        }
+    }
+
+    /** Returns when the target has a write that each shard got after all others. */
+    void awaitCopied(SyncProcess sync) throws IOException, InterruptedException {
+        String now = Long.toString(System.nanoTime());
+        for (Shard shard : shards) {
+            shard.socket().getOutputStream().write(encoded("SET", shard.mark(), now));
+        }
+
+        for (Shard shard : shards) {
+            try (Jedis jedis = Servers.jedis(owners[JedisClusterCRC16.getSlot(shard.mark())])) {
+                while (!now.equals(jedis.get(shard.mark()))) {
+                    sync.check();
+                    Thread.sleep(20);
+                }
+            }
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        for (Shard shard : shards) {
+            shard.socket().close();
+        }
+    }
+}

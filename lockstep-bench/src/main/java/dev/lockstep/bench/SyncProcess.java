@@ -1,0 +1,164 @@
+package dev.lockstep.bench;
+
+import dev.lockstep.local.LocalDeployment;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** {@code lockstep sync}, started as a user starts it: by the launcher of this checkout, or by the one that {@code LOCKSTEP} names. */
+final class SyncProcess implements AutoCloseable {
+
+    private static final long BOUND_NANOS = TimeUnit.MINUTES.toNanos(10);
+    private static final long LOOK_MILLIS = 50;
+    private static final Pattern PEAK = Pattern.compile("VmHWM:\\s*(\\d+) kB");
+
+    /** Linux counts processor time in hundredths of a second. */
+    private static final double TICKS = 100;
+
+    private final Path folder = Files.createTempDirectory("lockstep-bench");
+    private final Path log = folder.resolve("log");
+    private final long startedAt = System.nanoTime();
+    private final Process process;
+
+    /** @param java options of the JVM, beside the launcher's */
+    SyncProcess(String source, String target, String java, String... more) throws IOException {
+        List<String> command = new ArrayList<>(List.of(launcher(), "sync", "--from", source, "--to", target));
+        command.addAll(List.of("--spool", folder.resolve("spool").toString()));
+        command.addAll(List.of(more));
+        ProcessBuilder builder =
+                new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile());
+        builder.environment().merge("JDK_JAVA_OPTIONS", java, (given, own) -> given + " " + own);
+        process = builder.start();
+    }
+
+    /** Returns when all shards are live. */
+    static SyncProcess live(LocalDeployment source, LocalDeployment target, String java)
+            throws IOException, InterruptedException {
+        SyncProcess sync = new SyncProcess(source.uri(), target.uri(), java);
+        try {
+            sync.awaitLive(source.primaries().size());
+            return sync;
+        } catch (IOException | InterruptedException | RuntimeException e) {
+            sync.close();
+            throw e;
+        }
+    }
+
+    static Path checkout() {
+        Path folder = Path.of("").toAbsolutePath();
+        while (!Files.isDirectory(folder.resolve("lockstep-cli"))) {
+            folder = folder.getParent();
+            if (folder == null) {
+                throw new IllegalStateException("Run this in the checkout of Lockstep");
+            }
+        }
+        return folder;
+    }
+
+    private static String launcher() {
+        String named = System.getenv("LOCKSTEP");
+        return named != null ? named : checkout().resolve("lockstep").toString();
+    }
+
+    /** Lets the launcher build what it lacks, so that no round pays for that. */
+    static void prepare() throws IOException, InterruptedException {
+        new ProcessBuilder(launcher(), "--version")
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                .redirectError(ProcessBuilder.Redirect.INHERIT)
+                .start()
+                .waitFor();
+    }
+
+    long pid() {
+        return process.pid();
+    }
+
+    /** Waits for a new line of progress that shows so many shards as live. */
+    void awaitLive(int shards) throws IOException, InterruptedException {
+        int before = Files.readAllLines(log).size();
+        while (Files.readAllLines(log).stream()
+                .skip(before)
+                .noneMatch(line -> line.split(": live", -1).length > shards)) {
+            check();
+            Thread.sleep(2 * LOOK_MILLIS);
+        }
+    }
+
+    /** Fails if it has ended, or has run for too long. */
+    void check() throws IOException {
+        if (!process.isAlive() || System.nanoTime() - startedAt > BOUND_NANOS) {
+            throw failure();
+        }
+    }
+
+    private IllegalStateException failure() throws IOException {
+        List<String> lines = Files.readAllLines(log);
+        return new IllegalStateException(
+                "sync has not done its work: " + lines.subList(Math.max(0, lines.size() - 5), lines.size()));
+    }
+
+    /** Waits until it has ended by itself. The seconds include the start and the end of the JVM. */
+    CopyMethod.Cost awaitEnd() throws IOException, InterruptedException {
+        double cpu = 0;
+        double peak = 0;
+        while (!process.waitFor(LOOK_MILLIS, TimeUnit.MILLISECONDS) && System.nanoTime() - startedAt < BOUND_NANOS) {
+            cpu = Math.max(cpu, cpuSeconds());
+            peak = Math.max(peak, peakMegabytes());
+        }
+        double seconds = (System.nanoTime() - startedAt) / 1e9;
+        if (process.isAlive() || process.exitValue() != 0) {
+            throw failure();
+        }
+        return new CopyMethod.Cost(seconds, cpu, peak);
+    }
+
+    double cpuSeconds() {
+        return Servers.cpuSeconds(pid());
+    }
+
+    /** The most resident memory so far; 0 once it has ended. */
+    double peakMegabytes() {
+        try {
+            Matcher peak = PEAK.matcher(Files.readString(Path.of("/proc/" + pid() + "/status")));
+            return peak.find() ? Long.parseLong(peak.group(1)) / 1024.0 : 0;
+        } catch (IOException ended) {
+            return 0;
+        }
+    }
+
+    /** The processor time of each thread in seconds, by its id and the beginning of its name. */
+    Map<String, Double> threadSeconds() throws IOException {
+        Map<String, Double> seconds = new HashMap<>();
+        try (Stream<Path> threads = Files.list(Path.of("/proc/" + pid() + "/task"))) {
+            for (Path thread : threads.toList()) {
+                String stat;
+                try {
+                    stat = Files.readString(thread.resolve("stat"));
+                } catch (NoSuchFileException ended) {
+                    continue;
+                }
+                int nameEnd = stat.lastIndexOf(')');
+                String[] fields = stat.substring(nameEnd + 2).split(" ", -1);
+                seconds.put(
+                        stat.substring(0, nameEnd + 1),
+                        (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) / TICKS);
+            }
+        }
+        return seconds;
+    }
+
+    @Override
+    public void close() {
+        process.destroyForcibly().onExit().join();
+        Servers.remove(folder);
+    }
+}
