@@ -8,14 +8,20 @@ import dev.lockstep.cli.Released;
 import dev.lockstep.cli.Run;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.watch.Access;
+import dev.lockstep.watch.Watch;
+import dev.lockstep.watch.WatchSettings;
+import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -89,6 +95,59 @@ class SyncServiceIT {
                         .allMatch(logged -> logged.matches("\\d{4}-\\S+T\\S+ (INFO |WARN ) \\S.*"));
             }
         }
+    }
+
+    /** The second member has no shard. */
+    @Tag("full")
+    @Test
+    void membersAreWatchedAsOneCopyAndAllEndAtTheCutOver() throws Exception {
+        try (LocalDeployment source = LocalRedis.cluster().shards(1).replicas(0).start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            source.primary().command("SET", "key", "1");
+            String line = "sync --log --json --interval 1s --listen 0 --verify-every 1s --from " + source.uri() + SLOW
+                    + " --to " + target.uri() + SLOW;
+            try (Child first = member(line, 0);
+                    Child second = member(line, 1)) {
+                WatchSettings settings = new WatchSettings(Access.of("0", null), temp.resolve("history"));
+                List<Child> members = List.of(first, second);
+                for (int index = 0; index < members.size(); index++) {
+                    Child member = members.get(index);
+                    await().atMost(BOUND)
+                            .untilAsserted(() -> assertThat(member.err()).contains("Comparison: equal"));
+                    URI server = URI.create(member.err().replaceFirst("(?s).*Listening on (\\S+).*", "$1"));
+                    await().atMost(BOUND).until(() -> get(server, "readyz").startsWith("200"));
+                    assertThat(get(server, "metrics")).contains("lockstep_sync_members{member=\"" + index + "\"} 2");
+                    assertThat(member.line()).contains("\"member\":\"" + index + "/2\"");
+                    settings.copy("large", server.toString());
+                }
+                try (Watch watch = Watch.start(settings)) {
+                    await().atMost(BOUND)
+                            .untilAsserted(
+                                    () -> assertThat(get(watch.uri(), "api/v1/state"))
+                                            .contains(
+                                                    "\"reached\":true",
+                                                    "\"verdict\":\"equal\",\"keys\":1,\"different\":0,\"example\":null},\"member\":null"));
+                    Run order = Run.of("cut-over", "--to", target.uri() + SLOW);
+                    assertThat(order.code()).as(order.err()).isZero();
+                    assertThat(List.of(first.end(), second.end())).containsOnly(0);
+                    await().atMost(BOUND)
+                            .untilAsserted(() -> assertThat(get(watch.uri(), "metrics"))
+                                    .contains("lockstep_sync_member_up{member=\"1\",name=\"large\"} 0"));
+                }
+            }
+            try (Child restarted = member(line, 1)) {
+                assertThat(restarted.end()).isEqualTo(1);
+                assertThat(restarted.err()).contains("--overwrite-cut-over");
+            }
+        }
+    }
+
+    private Child member(String line, int index) throws IOException {
+        Path folder = Files.createDirectories(temp.resolve("member-" + index));
+        return Child.start(
+                folder,
+                Map.of(),
+                (line + " --member " + index + "/2 --spool " + folder.resolve("spool")).split(" ", -1));
     }
 
     @Test
