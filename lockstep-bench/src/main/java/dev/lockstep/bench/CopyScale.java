@@ -238,29 +238,31 @@ public final class CopyScale {
     }
 
     private void moreKeys() throws IOException, InterruptedException {
+        record Way(CopyMethod method, LocalServer source, int keys) {}
         int keys = sized(500_000);
-        CopyMethod method = new LockstepCopy(options.number("--heap"));
+        CopyMethod lockstep = new LockstepCopy(options.number("--heap"));
         try (LocalDeployment large = servers(1);
                 LocalDeployment small = servers(1);
                 LocalDeployment target = servers(1)) {
-            Map<LocalServer, Integer> sources = Map.of(large.primary(), 10 * keys, small.primary(), keys);
-            sources.forEach((source, count) -> {
-                try (Jedis jedis = Servers.jedis(source)) {
-                    CopyData.INCOMPRESSIBLE.fill(jedis, count);
-                }
-            });
+            try (Jedis many = Servers.jedis(large.primary());
+                    Jedis few = Servers.jedis(small.primary())) {
+                CopyData.INCOMPRESSIBLE.fill(many, 10 * keys);
+                CopyData.INCOMPRESSIBLE.fill(few, keys);
+            }
             results.compare(
                     "Full copy of strings",
                     List.of(
                             new Column("seconds", 2, true),
-                            new Column("copier's peak memory, MB", 0, true),
-                            new Column("copier's CPU, s", 2, false)),
-                    List.of(large.primary(), small.primary()),
-                    source -> text("%,d keys", sources.get(source)),
-                    source -> {
-                        CopyMethod.Cost cost =
-                                FullCopy.copy(method, sources.getOrDefault(source, 0), source, target.primary());
-                        return new double[] {cost.seconds(), cost.peakMegabytes(), cost.cpuSeconds()};
+                            new Column("copier's CPU, s", 2, false),
+                            new Column("copier's peak memory, MB", 0, false)),
+                    List.of(
+                            new Way(lockstep, large.primary(), 10 * keys),
+                            new Way(lockstep, small.primary(), keys),
+                            new Way(new NativeCopy("REPLICAOF", "disabled"), large.primary(), 10 * keys)),
+                    way -> text("%s, %,d keys", way.method().name(), way.keys()),
+                    way -> {
+                        CopyMethod.Cost cost = FullCopy.copy(way.method(), way.keys(), way.source(), target.primary());
+                        return new double[] {cost.seconds(), cost.cpuSeconds(), cost.peakMegabytes()};
                     });
         }
     }

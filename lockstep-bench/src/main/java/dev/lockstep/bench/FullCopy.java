@@ -22,6 +22,7 @@ public final class FullCopy {
             new Options.Spec("--strings", "how many strings", 1_500_000, 1),
             new Options.Spec("--others", "how many hashes, lists, sets and sorted sets together", 500_000, 1),
             new Options.Spec("--data", "only this data set, from 1 on; 0 for all", 0, 0),
+            new Options.Spec("--ways", "only the first so many ways to copy", 4, 1),
             new Options.Spec("--heap", "of a copying process, in MB", 256, 32));
 
     private static final List<ResultTable.Column> FIGURES = List.of(
@@ -45,11 +46,12 @@ public final class FullCopy {
         SyncProcess.prepare();
         Servers servers = new Servers(0, 0);
         int heap = options.number("--heap");
-        List<CopyMethod> methods = List.of(
-                new LockstepCopy(heap),
-                new NativeCopy("REPLICAOF, as by default", "disabled"),
-                new NativeCopy("REPLICAOF, repl-diskless-load swapdb", "swapdb"),
-                new ProcessCopy("redis-replicator", ReplicatorCopier.class, heap));
+        List<CopyMethod> methods = List.<CopyMethod>of(
+                        new LockstepCopy(heap),
+                        new NativeCopy("REPLICAOF, as by default", "disabled"),
+                        new NativeCopy("REPLICAOF, repl-diskless-load swapdb", "swapdb"),
+                        new ProcessCopy("redis-replicator", ReplicatorCopier.class, heap))
+                .subList(0, Math.min(4, options.number("--ways")));
         try (LocalDeployment source = servers.start();
                 LocalDeployment target = servers.start()) {
             Results evidence = new Results(
