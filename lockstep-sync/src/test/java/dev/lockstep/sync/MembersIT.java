@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Several processes share the slots of one source. */
 @Timeout(180)
@@ -176,6 +177,35 @@ class MembersIT {
                         .isEqualTo(deal);
                 assertThat(target.primary().command("HGET", OwnKeys.UNNAMED.records(), "format"))
                         .hasToString("3");
+            }
+        }
+    }
+
+    @Tag("full")
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2})
+    void aTargetThatIsEmptiedAfterTheLeaseHasMovedIsNoStranger(int members) throws InterruptedException {
+        try (LocalDeployment source = cluster();
+                LocalDeployment target = cluster()) {
+            count(source);
+            try (Members all = new Members(Copies.slow(source, target, spool), members)) {
+                LocalServer next = target.primary(8_000);
+                SourceSlotsIT.move(target, target.primary(0), next, 0, 0);
+                for (int index = 0; index < members; index++) { // each has renewed its lease there
+                    String lease = OwnKeys.UNNAMED.owner(new Member(index, members));
+                    for (int renewals = 0; renewals < 3; renewals++) {
+                        next.command("PEXPIRE", lease, "7000");
+                        Awaitility.await().atMost(BOUND).until(() -> (Long) next.command("PTTL", lease) > 7_000);
+                    }
+                }
+                // The copy's own writes reach a flushed server before the next renewal.
+                next.command(
+                        "EVAL",
+                        "redis.call('FLUSHALL'); redis.call('SET', KEYS[1], 'v')",
+                        "1",
+                        "{" + SlotTags.of(0) + "}");
+                SyncIT.assertEqual(source, target);
+                all.awaitInStep();
             }
         }
     }

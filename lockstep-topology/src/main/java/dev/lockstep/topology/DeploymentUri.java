@@ -131,7 +131,8 @@ record DeploymentUri(String uri) {
         } else if (password == null) {
             builder.passwordFile(user, file);
         } else {
-            throw bad("it has both a password and passwordFile; give one of them. To name only a user, write user:@host");
+            throw bad(
+                    "it has both a password and passwordFile; give one of them. To name only a user, write user:@host");
         }
     }
 

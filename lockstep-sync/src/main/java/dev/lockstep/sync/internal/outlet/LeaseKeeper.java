@@ -91,7 +91,7 @@ public final class LeaseKeeper implements AutoCloseable {
         while (!Thread.currentThread().isInterrupted()) {
             try {
                 Thread.sleep(RENEW_MILLIS);
-                context.ownership().renew(node());
+                context.ownership().keep(node());
             } catch (RetryLaterException e) {
                 LOG.info("The lease of the target could not be prolonged: {}", e.getMessage());
                 disconnect();

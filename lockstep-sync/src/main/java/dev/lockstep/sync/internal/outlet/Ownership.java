@@ -147,7 +147,13 @@ public final class Ownership {
         }
     }
 
-    /** Renews the lease. Call it every second or two. */
+    /** Renews the lease, and notes the server that has it: a failover or a resharding moves it. Call it every second or two. */
+    void keep(ServerConnection node) throws RetryLaterException, InterruptedException {
+        String server = runId(node); // first, so that the renewal vouches for it
+        renew(node);
+        serverRunId = server;
+    }
+
     void renew(ServerConnection node) throws RetryLaterException, InterruptedException {
         String now = node.ask("GET", leaseKey).string();
         if (now == null && mayRetake(node)) {
