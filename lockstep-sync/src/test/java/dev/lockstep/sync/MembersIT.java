@@ -191,13 +191,6 @@ class MembersIT {
             try (Members all = new Members(Copies.slow(source, target, spool), members)) {
                 LocalServer next = target.primary(8_000);
                 SourceSlotsIT.move(target, target.primary(0), next, 0, 0);
-                for (int index = 0; index < members; index++) { // each has renewed its lease there
-                    String lease = OwnKeys.UNNAMED.owner(new Member(index, members));
-                    for (int renewals = 0; renewals < 3; renewals++) {
-                        next.command("PEXPIRE", lease, "7000");
-                        Awaitility.await().atMost(BOUND).until(() -> (Long) next.command("PTTL", lease) > 7_000);
-                    }
-                }
                 // The copy's own writes reach a flushed server before the next renewal.
                 next.command(
                         "EVAL",

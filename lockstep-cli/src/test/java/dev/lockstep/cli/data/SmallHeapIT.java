@@ -5,15 +5,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.cli.Child;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A file with a command that the heap cannot hold. */
+/** Commands that the heap cannot hold, or not all at once. */
 @Tag("long")
 class SmallHeapIT {
     private static final int LARGE = 40 << 20;
@@ -59,6 +64,47 @@ class SmallHeapIT {
         Files.writeString(temp.resolve("a.manifest"), "file large.aof seq 1 type i sha256 " + "0".repeat(64));
         try (Child verify = start("verify", temp.toString())) {
             assertThat(verify.end()).as(verify.err()).isEqualTo(3);
+        }
+    }
+
+    @Tag("full")
+    @Test
+    void shardsTakeTurnsWithLargeCommandsWhileTheTargetStalls() throws Exception {
+        try (LocalDeployment source =
+                        LocalRedis.cluster().shards(12).replicas(0).start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                Child sync = Child.start(
+                        temp,
+                        Map.of("JAVA_TOOL_OPTIONS", "-Xmx64m"),
+                        "sync",
+                        "--from=" + source.uri() + "?connectTimeout=5000ms",
+                        "--to=" + target.uri() + "?connectTimeout=5000ms",
+                        "--spool=" + temp.resolve("spool"))) {
+            for (String value : List.of("small", "x".repeat(5 << 20))) {
+                target.primary().command("CLIENT", "PAUSE", value.length() > 5 ? "4000" : "0", "WRITE");
+                for (int shard = 0; shard < 12; shard++) {
+                    String key = keyOfShard(source, shard);
+                    source.primaries().get(shard).command("SET", key, value);
+                }
+                Awaitility.await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> {
+                    assertThat((List<?>) target.primary().command("KEYS", "key:*"))
+                            .as(sync.err())
+                            .hasSize(12)
+                            .allMatch(key -> Long.valueOf(value.length())
+                                    .equals(target.primary().command("STRLEN", String.valueOf(key))));
+                });
+            }
+            assertThat(sync.err()).doesNotContain("OutOfMemoryError");
+        }
+    }
+
+    private static String keyOfShard(LocalDeployment cluster, int shard) {
+        LocalServer primary = cluster.primaries().get(shard);
+        for (int number = 0; ; number++) {
+            long slot = (Long) Objects.requireNonNull(primary.command("CLUSTER", "KEYSLOT", "key:" + number));
+            if (cluster.primary((int) slot).equals(primary)) {
+                return "key:" + number;
+            }
         }
     }
 }

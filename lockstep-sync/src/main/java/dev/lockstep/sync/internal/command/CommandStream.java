@@ -26,9 +26,16 @@ public final class CommandStream {
     private static final int LONGEST_ANNOTATION = 1024;
     private static final int NO_BULK = -1;
 
+    /** Says whether the buffer may grow. */
+    public interface Growth {
+        /** @param bytes by how much the buffer would then exceed its first size */
+        boolean allows(int bytes, long waitNanos) throws InterruptedException;
+    }
+
     private final StreamBytes source;
     private final long maxBulk;
     private boolean annotated;
+    private Growth growth = (bytes, waitNanos) -> true;
 
     private byte[] buffer = new byte[FIRST_ROOM];
     /** The offset of the buffer's first byte. */
@@ -72,6 +79,16 @@ public final class CommandStream {
         return stream;
     }
 
+    /** From now on {@link #next} also returns null while the buffer may not grow. */
+    public void limit(Growth limit) {
+        growth = limit;
+    }
+
+    /** By how many bytes the buffer exceeds its first size. */
+    public int grownBy() {
+        return buffer.length - FIRST_ROOM;
+    }
+
     /** Whether bytes have arrived that are not yet a whole unit. */
     public boolean isWithinUnit() {
         return begin < filled;
@@ -95,6 +112,9 @@ public final class CommandStream {
                 if (at == before) {
                     break;
                 }
+            }
+            if (filled == buffer.length && begin == 0 && !growth.allows(doubled() - FIRST_ROOM, waitNanos)) {
+                return null;
             }
             makeRoom();
             ByteBuffer room = ByteBuffer.wrap(buffer, filled, buffer.length - filled);
@@ -313,6 +333,10 @@ public final class CommandStream {
         return places;
     }
 
+    private int doubled() {
+        return (int) Math.min(2L * buffer.length, MAX_UNIT);
+    }
+
     /** Makes room to read into, by dropping the consumed bytes or else by a larger buffer. */
     private void makeRoom() {
         if (filled < buffer.length && begin < filled) {
@@ -323,7 +347,7 @@ public final class CommandStream {
         if (kept < FIRST_ROOM / 2) {
             size = FIRST_ROOM; // a large unit is over
         } else if (begin == 0) {
-            size = (int) Math.min(2L * size, MAX_UNIT);
+            size = doubled();
             if (size == buffer.length) {
                 throw malformed(
                         at, "a transaction of more than " + size + " bytes", "a smaller one; it cannot be kept");

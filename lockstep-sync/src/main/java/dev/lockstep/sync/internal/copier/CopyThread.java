@@ -72,7 +72,10 @@ public abstract class CopyThread {
         } catch (RuntimeException e) {
             ended(e);
         } catch (Error e) { // such as OutOfMemoryError: a waiting caller must learn of it
-            ended(new OperatorNeededException(subject + " cannot be copied any further: " + e, e));
+            String advice = e instanceof OutOfMemoryError
+                    ? ". Start again with a larger heap, such as JDK_JAVA_OPTIONS=-Xmx1g; the copy goes on where it was"
+                    : "";
+            ended(new OperatorNeededException(subject + " cannot be copied any further: " + e + advice, e));
             throw e;
         }
     }

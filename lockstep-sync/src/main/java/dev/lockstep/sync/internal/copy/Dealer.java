@@ -73,11 +73,14 @@ final class Dealer {
         }
     }
 
-    /** The shards' records. If they cannot pass to other hands, this deletes them. */
+    /** The records to resume from. If they cannot pass to other hands, this deletes them. */
     private List<ShardRecord> usable(TargetStore store, List<Shard> shards)
             throws RetryLaterException, InterruptedException {
         List<ShardRecord> records = store.storedRecord().shards();
-        if (records.isEmpty() || (Shares.coverWholeShards(records, shards) && areAtRest(shards))) {
+        if (records.stream().allMatch(ShardRecord::isKeywise)) {
+            return List.of(); // nothing is resumed from them, but they lead to the notes that guard against a loss
+        }
+        if (Shares.coverWholeShards(records, shards) && areAtRest(shards)) {
             return records;
         }
         LOG.warn("All source shards get a new full copy: the number of members has changed, and slots of the source"

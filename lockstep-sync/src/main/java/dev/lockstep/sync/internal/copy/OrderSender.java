@@ -32,8 +32,8 @@ public final class OrderSender implements AutoCloseable {
 
     private static final Duration TARGET_BACK_WITHIN = Duration.ofMinutes(1);
 
-    /** A member writes its report many times a second. */
-    private static final Duration MEMBER_SILENT_AFTER = Duration.ofSeconds(3);
+    /** A copy writes its report several times a second. */
+    private static final Duration SILENT_AFTER = Duration.ofSeconds(3);
 
     private final OrderKeys keys;
     private final OwnKeys own;
@@ -58,6 +58,7 @@ public final class OrderSender implements AutoCloseable {
     private boolean hasEnded;
     private long linesShown;
     private boolean stopWasAsked;
+    private boolean wasSilent;
 
     /** @param clock monotonic nanoseconds */
     public OrderSender(ServerAccess target, OwnKeys own, CutOverListener listener, LongSupplier clock) {
@@ -104,7 +105,7 @@ public final class OrderSender implements AutoCloseable {
     }
 
     boolean isSilent() {
-        return hasPassed(MEMBER_SILENT_AFTER, reportedAt);
+        return hasPassed(SILENT_AFTER, reportedAt);
     }
 
     boolean isWithdrawn() {
@@ -213,6 +214,11 @@ public final class OrderSender implements AutoCloseable {
                 hasEnded = true;
                 return asOfNow(received.report(), received.age());
             }
+            if (isSilent() && !wasSilent) {
+                listener.step("The " + order.addressee() + " has not reported for " + SILENT_AFTER.toSeconds()
+                        + " s. If it has died or hangs, a pause of the source ends within 10 s. Do not switch yet.");
+            }
+            wasSilent = isSilent();
             if (addressee.index() > 0 && order.isCalledOff() && isSilent()) { // it cannot end a cut-over by itself
                 return received.report().withFailure(whyNoReport());
             }

@@ -3,6 +3,11 @@ package dev.lockstep.sync.internal.outlet;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.Shard;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,6 +50,7 @@ public final class LeaseKeeper implements AutoCloseable {
     private void take() throws RetryLaterException, InterruptedException {
         ServerConnection node = node();
         context.ownership().acquire(node);
+        context.ownership().keep(node, runIds());
         byte[] own =
                 node.ask("DUMP", context.own().epoch(context.options().member)).bytes();
         if (own == null) {
@@ -75,6 +81,14 @@ public final class LeaseKeeper implements AutoCloseable {
         return now.connection();
     }
 
+    private Set<String> runIds() {
+        return context.target().shards().stream()
+                .flatMap(Shard::nodes)
+                .map(Node::runId)
+                .filter(Objects::nonNull)
+                .collect(Collectors.toSet());
+    }
+
     private void disconnect() {
         if (primary != null) {
             primary.close();
@@ -91,7 +105,7 @@ public final class LeaseKeeper implements AutoCloseable {
         while (!Thread.currentThread().isInterrupted()) {
             try {
                 Thread.sleep(RENEW_MILLIS);
-                context.ownership().keep(node());
+                context.ownership().keep(node(), runIds());
             } catch (RetryLaterException e) {
                 LOG.info("The lease of the target could not be prolonged: {}", e.getMessage());
                 disconnect();

@@ -3,11 +3,12 @@ package dev.lockstep.sync.internal.outlet;
 /** Divides one heap among the shards of a copy, so that more shards need no more memory. Thread-safe. */
 public final class MemoryBudget {
 
-    /* The shares are equal, and no shard waits for another one's memory. Shards already wait for each other when slots move, and a
+    /* The shares are equal, and no shard waits for another one's share. Shards already wait for each other when slots move, and a
      * second reason to wait could close a circle.
      *
      * A shard either copies its snapshot or follows its stream. In each phase the uses add up to less than three quarters of the heap,
-     * with the tables that are being resized. Beside them, each shard has about 400 KB of buffers, and one whole command. */
+     * with the tables that are being resized. Beside them, each shard has about 400 KB of buffers. Only for
+     * {@link LargeCommands} does a shard wait. */
 
     /** About what a key with a short name takes in a set or a map. */
     public static final int LISTED_KEY_BYTES = 200;
@@ -39,10 +40,16 @@ public final class MemoryBudget {
     }
 
     private final long heap;
+    private final LargeCommands largeCommands;
     private volatile int shards = 1;
 
     public MemoryBudget(long heap) {
         this.heap = heap;
+        this.largeCommands = new LargeCommands(heap / 8);
+    }
+
+    public LargeCommands largeCommands() {
+        return largeCommands;
     }
 
     /** Call it before the shards start, and when one joins. */

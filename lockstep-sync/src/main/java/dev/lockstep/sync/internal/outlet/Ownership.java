@@ -13,6 +13,7 @@ import java.net.UnknownHostException;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -51,7 +52,9 @@ public final class Ownership {
     private final String leaseKey;
     private final String epochKey;
     private volatile long epoch;
-    private volatile String serverRunId = "";
+    /** The run ids of the servers that the target had when the lease was last seen. */
+    private volatile Set<String> servers = Set.of();
+
     /** Why this process lost the target; null if it has not. */
     private volatile @Nullable String lost;
 
@@ -134,7 +137,6 @@ public final class Ownership {
             }
         }
         epoch = node.ask("INCR", epochKey).number(0);
-        serverRunId = runId(node);
         confirmMembership(node, false);
     }
 
@@ -147,11 +149,16 @@ public final class Ownership {
         }
     }
 
-    /** Renews the lease, and notes the server that has it: a failover or a resharding moves it. Call it every second or two. */
-    void keep(ServerConnection node) throws RetryLaterException, InterruptedException {
+    /**
+     * Renews the lease. Call it every second or two.
+     *
+     * @param others the run ids of the target's servers, to which a failover or a resharding may move the lease
+     */
+    void keep(ServerConnection node, Set<String> others) throws RetryLaterException, InterruptedException {
         String server = runId(node); // first, so that the renewal vouches for it
         renew(node);
-        serverRunId = server;
+        // An address may lead to a stranger while this connection still reaches the target.
+        servers = others.contains(server) ? others : Set.of(server);
     }
 
     void renew(ServerConnection node) throws RetryLaterException, InterruptedException {
@@ -192,12 +199,12 @@ public final class Ownership {
         }
         boolean empty = node.keyspace().isEmpty();
         String now = runId(node);
-        if (!empty && !now.equals(serverRunId) && !register.findsSibling(node) && !membership.findsDeal(node)) {
+        if (!empty && !servers.contains(now) && !register.findsSibling(node) && !membership.findsDeal(node)) {
             lost = node + " does not know of this copy, and holds other data; expected the server that was copied"
                     + " to so far. If it is to be overwritten, start again";
             check();
         }
-        serverRunId = now; // before the first write, which another thread of this process would take for other data
+        servers = Set.of(now); // before the first write, which another thread of this process would take for other data
         return true;
     }
 

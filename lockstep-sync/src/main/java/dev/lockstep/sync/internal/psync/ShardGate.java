@@ -84,6 +84,7 @@ final class ShardGate implements SlotTakeover.Copy, SlotImports.Copy {
         session.check(generation);
         publish();
         if (copy != null && generation != null) {
+            copy.stepAside();
             // The lag grows while the copy waits.
             session.progress().stream(copy.heldUpTo(), copy.frontier(), generation.end(), copy.units());
         }

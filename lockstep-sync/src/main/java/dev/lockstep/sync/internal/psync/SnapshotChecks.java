@@ -71,15 +71,17 @@ final class SnapshotChecks {
     /**
      * Waits until the other shards have been checked too.
      *
-     * @param awaiting during a long wait, this method repeatedly tells it which shards it waits for
+     * @param awaiting during a long wait, this method repeatedly tells it a shard that it waits for
      */
     void awaitOtherShards(Consumer<String> awaiting) throws RetryLaterException, InterruptedException {
         long since = context.now();
+        String named = "";
         for (List<String> missing = barrier.poll(); !missing.isEmpty(); missing = barrier.poll()) {
             session.check(generation);
             if (context.now() - since > SILENT_NANOS) {
-                awaiting.accept("the full copy begins when all source shards have been checked; it waits for "
-                        + String.join(", ", missing));
+                // Only one is named, since each new text is logged for each shard that waits.
+                named = missing.contains(named) ? named : missing.get(missing.size() - 1);
+                awaiting.accept("the full copy begins when all source shards have been checked; it waits for " + named);
             }
             Thread.sleep(POLL_MILLIS);
         }

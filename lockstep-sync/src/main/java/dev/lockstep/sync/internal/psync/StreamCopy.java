@@ -12,6 +12,7 @@ import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.LargeCommands;
 import dev.lockstep.sync.internal.outlet.MemoryBudget;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetNode;
@@ -59,6 +60,9 @@ final class StreamCopy {
     private final ApplyQueue<TargetNode> queue;
     private final TargetNodes primaries;
     private final MemoryBudget memory;
+    private final CommandStream stream;
+    private final LargeCommands.Claim claim;
+    private final ShardArrival source;
     private final TransactionSender sender;
     private final KeysInDoubt doubts;
 
@@ -88,6 +92,7 @@ final class StreamCopy {
     StreamCopy(
             CopySession session,
             CommandStream stream,
+            LargeCommands.Claim claim,
             ShardRecord record,
             Planner planner,
             TransactionSender sender,
@@ -101,6 +106,10 @@ final class StreamCopy {
                 new CrossSlots(session.primaries(), session.slots(), context.selection(), context.libraries());
         this.primaries = session.primaries();
         this.memory = context.memory();
+        this.stream = stream;
+        this.claim = claim;
+        this.source = session.source();
+        stream.limit((bytes, waitNanos) -> claim.growTo(2L * bytes, waitNanos)); // the unit is copied out of the buffer
         this.sender = sender;
         this.queue = sender.queue();
         this.doubts = doubts;
@@ -175,6 +184,15 @@ final class StreamCopy {
             follow(ahead.read(room, hasQueued || !mayWait ? 0 : IDLE_WAIT_NANOS));
         }
         sender.sendAndReceive(room > 0 && !ahead.isExhausted());
+        claim.shrinkTo(Math.max(2L * stream.grownBy(), queue.bytes() - memory.share(MemoryBudget.Use.QUEUE)));
+        if (queue.isEmpty() && stream.isWithinUnit() && !source.isStreaming()) {
+            stepAside();
+        }
+    }
+
+    /** Call it while this shard waits for another, which may need the memory for a large command. */
+    void stepAside() {
+        claim.stepAside();
     }
 
     /** Rewrites the units of an import of whole slots, before anything else sees them. */

@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.command.AllowedLosses;
 import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.TargetFit;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.LargeCommands;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.spool.Generation;
@@ -82,9 +83,13 @@ final class StreamFollower {
             planner.expectClaimsOfDeletedEntries();
         }
         CatchUp catchUp = new CatchUp(recordWriter, planner, doubts, lateWrites, expiring, session, generation);
+        CommandStream stream =
+                new CommandStream(generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK);
+        LargeCommands.Claim claim = context.memory().largeCommands().newClaim();
         StreamCopy copy = new StreamCopy(
                 session,
-                new CommandStream(generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK),
+                stream,
+                claim,
                 record,
                 planner,
                 new TransactionSender(session, queue, record.copyId(), doubts, lateWrites, owner::diverged),
@@ -94,7 +99,9 @@ final class StreamFollower {
         if (gate != null) {
             gate.setStream(copy, planner, catchUp);
         }
-        follow(copy, catchUp, doubts, lateWrites);
+        try (claim) {
+            follow(copy, catchUp, doubts, lateWrites);
+        }
         copy.drain();
         copy.confirmDoubts();
     }
