@@ -127,20 +127,12 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         List<CompletableFuture<ServerLink>> links = primaries.stream()
                 .map(primary -> context.target().link(primary.node(), name, primary))
                 .toList();
-        boolean made = false;
-        try {
-            for (int i = 0; i < links.size(); i++) {
-                ServerLink link = opened(primaries.get(i).node(), links.get(i), context);
-                link.useExpiries(context.expiries());
-                link.keepAlive();
-                primaries.get(i).use(link);
-            }
-            made = true;
-        } finally {
-            if (!made) {
-                links.forEach(link -> link.thenAccept(ServerLink::close));
-            }
-        }
+        ServerAccess.takeAllOrNone(links, i -> {
+            ServerLink link = opened(primaries.get(i).node(), links.get(i), context);
+            link.useExpiries(context.expiries());
+            link.keepAlive();
+            primaries.get(i).use(link);
+        });
     }
 
     private static ServerLink opened(NodeAddress node, CompletableFuture<ServerLink> link, CopyContext context)

@@ -172,15 +172,30 @@ public final class ServerAccess implements AutoCloseable {
                 .map(node -> link(node.address(), name, why -> {}))
                 .toList();
         List<ServerConnection> connections = new ArrayList<>();
+        takeAllOrNone(links, i -> {
+            ServerLink link = await(links.get(i), nodes.get(i).address(), timeout);
+            link.useExpiries(ExpiryTimes.of(ServerVersion.parse(nodes.get(i).version())));
+            connections.add(new ServerConnection(link, timeout));
+        });
+        return connections;
+    }
+
+    /** Waits for the link with an index, and puts it to use. */
+    @FunctionalInterface
+    public interface Taking {
+        void take(int index) throws RetryLaterException, InterruptedException;
+    }
+
+    /** Takes each link. If that fails for one, it closes all, also those that come later. */
+    public static void takeAllOrNone(List<CompletableFuture<ServerLink>> links, Taking taking)
+            throws RetryLaterException, InterruptedException {
+        int taken = 0;
         try {
-            for (int i = 0; i < nodes.size(); i++) {
-                ServerLink link = await(links.get(i), nodes.get(i).address(), timeout);
-                link.useExpiries(ExpiryTimes.of(ServerVersion.parse(nodes.get(i).version())));
-                connections.add(new ServerConnection(link, timeout));
+            for (; taken < links.size(); taken++) {
+                taking.take(taken);
             }
-            return connections;
         } finally {
-            if (connections.size() < nodes.size()) {
+            if (taken < links.size()) {
                 links.forEach(link -> link.thenAccept(ServerLink::close));
             }
         }
