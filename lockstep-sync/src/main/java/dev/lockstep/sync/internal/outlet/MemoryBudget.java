@@ -22,6 +22,8 @@ public final class MemoryBudget {
         /** Commands that wait for the target. */
         QUEUE(8),
         KEYS_IN_DOUBT(4),
+        /** The values of keys in doubt. A copy that is behind reads none, so they take the place of the next three. */
+        REPAIRS(8),
         /** Of a copy that is behind: the hashes of the keys that the target lacked. */
         MISSING_KEYS(8),
         /** Of a copy that is behind: the hashes of the keys that the target had. */

@@ -115,7 +115,7 @@ final class ShardCopy extends CopyThread {
                 new KeysInDoubt(context.selection(), () -> context.memory().share(MemoryBudget.Use.KEYS_IN_DOUBT));
         this.expiries = new ExpiryTable(context.newHash(), context.memory().share(MemoryBudget.Use.EXPIRY_TIMES));
         this.progress = new ShardProgress(shard, context::now, events);
-        this.reader = new SourceReader(shard, newNodes());
+        this.reader = new SourceReader(shard, newNodes(), () -> context.memory().share(MemoryBudget.Use.REPAIRS));
     }
 
     int number() {

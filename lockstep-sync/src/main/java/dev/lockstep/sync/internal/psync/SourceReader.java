@@ -22,6 +22,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -43,10 +44,15 @@ final class SourceReader implements AutoCloseable {
 
     private final String shard;
     private final SourceNodes nodes;
+    private final LongSupplier room;
     private Distance distance = Distance.NONE;
 
-    /** @param nodes are closed by {@link #close} */
-    SourceReader(String shard, SourceNodes nodes) {
+    /**
+     * @param nodes are closed by {@link #close}
+     * @param room how many bytes of the heap the values of a batch may take
+     */
+    SourceReader(String shard, SourceNodes nodes, LongSupplier room) {
+        this.room = room;
         this.shard = shard;
         this.nodes = nodes;
     }
@@ -145,7 +151,7 @@ final class SourceReader implements AutoCloseable {
     }
 
     /** The keys that fit into memory together. */
-    private static List<DatabaseKey> fitting(ServerConnection node, List<DatabaseKey> keys)
+    private List<DatabaseKey> fitting(ServerConnection node, List<DatabaseKey> keys)
             throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> sizes = new ArrayList<>();
         int database = 0;
@@ -169,7 +175,7 @@ final class SourceReader implements AutoCloseable {
                         + MOST_BYTES + " up to which a key is copied by itself");
             }
             sum += size;
-            if (sum <= BATCH_BYTES || batch.isEmpty()) {
+            if (sum <= Math.min(BATCH_BYTES, room.getAsLong()) || batch.isEmpty()) {
                 batch.add(keys.get(i));
             }
         }
