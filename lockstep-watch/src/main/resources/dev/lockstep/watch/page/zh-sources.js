@@ -443,6 +443,8 @@ the connection to {} was lost: {}
     {1} 已有 {2} 毫秒没有响应
 shard {} of the target has no primary that answers: {}
     目标端的分片 {1} 没有能响应的主节点：{2}
+no shard of the source has the slots {}
+    源端的槽位 {1} 不属于任何分片
 no shard owns slot {} of the target
     目标端的槽位 {1} 不属于任何分片
 the source made its snapshot while whole slots were on their way to it
