@@ -88,18 +88,15 @@
                   </excludes>
                 </filter>
                 <filter>
-                  <!-- These serve Kotlin, GraalVM, and libraries that the jar does not have. -->
+                  <!-- These serve Kotlin, GraalVM, libraries that the jar does not have, and meters that it does not serve. -->
                   <artifact>*:*</artifact>
                   <excludes>
                     <exclude>io/lettuce/core/**/coroutines/**</exclude>
                     <exclude>META-INF/native-image/**</exclude>
-                    <exclude>io/micrometer/core/instrument/binder/grpc/**</exclude>
-                    <exclude>io/micrometer/core/instrument/binder/httpcomponents/**</exclude>
-                    <exclude>io/micrometer/core/instrument/binder/jersey/**</exclude>
-                    <exclude>io/micrometer/core/instrument/binder/jetty/**</exclude>
-                    <exclude>io/micrometer/core/instrument/binder/kafka/**</exclude>
-                    <exclude>io/micrometer/core/instrument/binder/mongodb/**</exclude>
-                    <exclude>io/micrometer/core/instrument/binder/okhttp3/**</exclude>
+                    <exclude>io/micrometer/core/aop/**</exclude>
+                    <exclude>io/micrometer/core/instrument/binder/*/**/*.class</exclude>
+                    <exclude>io/micrometer/core/instrument/dropwizard/**</exclude>
+                    <exclude>io/micrometer/core/instrument/kotlin/**</exclude>
                   </excludes>
                 </filter>
               </filters>
