@@ -173,7 +173,7 @@ class SyncCommandIT {
         List<String> told = first.out().lines().toList();
         JsonNode last = JsonMapper.shared().readTree(told.get(told.size() - 1));
         assertThat(last.propertyNames())
-                .containsExactly("schemaVersion", "from", "to", "elapsedMillis", "inStep", "shards");
+                .containsExactly("schemaVersion", "from", "to", "elapsedMillis", "inStep", "shards", "member");
         assertThat(last.get("from").asString()).contains("***");
         assertThat(last.get("inStep").asBoolean()).isTrue();
         JsonNode shard = last.get("shards").get(0);
