@@ -216,7 +216,7 @@ public final class CopyScale {
                 });
             }
             results.add(new ResultTable(
-                    text("%,d SETs/s; the JVM is told of 8 processors", RATE),
+                    text("%,d SETs/s; the JVM assumes 8 processors", RATE),
                     List.of(
                             new Column("busiest thread, % of the copier's CPU", 0, false),
                             new Column("busiest of a shard, %", 0, false),

@@ -162,7 +162,7 @@ final class CopyRules {
                 "Run each member once, all with the same number of members. Give watch the address of each under one name.");
     }
 
-    /** Adds the earlier findings, except those that were found anew, or whose codes are known to be up to date. */
+    /** Keeps each earlier finding, unless this check has found it again or has a current answer for its code. */
     private List<Issue> keeping(List<Finding> fresh, Set<String> known, List<Issue> before, long now) {
         List<Finding> found = new ArrayList<>(fresh);
         Set<String> replaced = new HashSet<>(known);

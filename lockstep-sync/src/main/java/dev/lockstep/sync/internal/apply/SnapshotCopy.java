@@ -148,7 +148,7 @@ public final class SnapshotCopy {
         return splitter.facts();
     }
 
-    /** Whether the key that the {@link Watch} is told of has an expiry time. */
+    /** Whether the current key has an expiry time. A {@link Watch} may ask while it handles that key. */
     public boolean keyExpires() {
         return splitter.expireAt() >= 0;
     }

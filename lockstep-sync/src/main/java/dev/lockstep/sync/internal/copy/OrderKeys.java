@@ -37,7 +37,7 @@ final class OrderKeys implements AutoCloseable {
     private final String reportKey;
     private @Nullable ServerConnection connected;
 
-    /** @param member whom the orders are for */
+    /** @param member the member that receives the orders */
     OrderKeys(ServerAccess target, OwnKeys own, Member member) {
         this.target = target;
         this.orderKey = own.order(member);

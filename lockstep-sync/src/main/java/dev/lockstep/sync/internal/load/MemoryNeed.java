@@ -75,7 +75,7 @@ final class MemoryNeed {
         }
     }
 
-    /** Returns the need so far, and begins anew for files that have other keys. */
+    /** Returns the memory that the files so far need. The next files have other keys, so their count starts from zero. */
     Bytes end() {
         Bytes bytes = new Bytes(least(), sum, likely(), sum + sum / 4 + likelyExtra);
         flush();

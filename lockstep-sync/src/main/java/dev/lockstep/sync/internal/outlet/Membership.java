@@ -15,9 +15,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Lets either the members of one {@link Deal} write to a target, or a single process, but never both. Thread-safe. */
 public final class Membership {
-    /* Each member has a lease of its own, which counts only while the target has its deal. Whoever holds the lease of the whole copy
-     * may end a deal once no member renews its lease. A member that only stood still then fails its next renewal, and the Fence shuts
-     * out what it has sent. */
+    /* Each member has its own lease, which is valid only while the target stores the member's deal. The process that holds the lease of
+     * the whole copy may end the deal once all members' leases have expired. If a member was only frozen, its next renewal then fails,
+     * and the Fence blocks the writes that it has sent. */
 
     private static final long POLL_MILLIS = 200;
 
@@ -75,7 +75,8 @@ public final class Membership {
             if (handedOver != null) {
                 return handedOver;
             }
-            if (node.ask("GET", own.epoch()).bytes() == null) { // whoever ends a deal leaves an epoch
+            // A process that ends a deal leaves an epoch. If that is gone too, the target was emptied.
+            if (node.ask("GET", own.epoch()).bytes() == null) {
                 write(node, mine, "NX");
                 stored = Deal.read(node, own);
             }
