@@ -75,7 +75,7 @@ final class CopyStart {
     private CopyRecord beginAlone(CopyContext context, LeaseKeeper keeper)
             throws RetryLaterException, InterruptedException {
         CopyRecord stored = prepare(context, keeper.storedRecord());
-        return new Dealer(source, context).takeBack() ? storedRecord(context) : stored;
+        return keeper.foundDeal() ? new Dealer(source, context).takeBack() : stored;
     }
 
     /** The process that made the deal has prepared the target for all members. */
@@ -119,8 +119,8 @@ final class CopyStart {
             if (found != null) {
                 return found;
             }
-            whole.ownership().membership().endDeal(whole);
-            prepare(whole, storedRecord(whole));
+            keeper.endDeal();
+            prepare(whole, keeper.storedRecord());
             return new Dealer(source, whole).deal(options.member);
         }
     }
@@ -135,12 +135,6 @@ final class CopyStart {
                             && known.isSourceOf(TargetStore.storedRecord(node, whole.own()))
                     ? deal
                     : null;
-        }
-    }
-
-    private static CopyRecord storedRecord(CopyContext context) throws RetryLaterException, InterruptedException {
-        try (TargetNode records = context.connectToRecords()) {
-            return TargetStore.storedRecord(records.connection(), context.own());
         }
     }
 }

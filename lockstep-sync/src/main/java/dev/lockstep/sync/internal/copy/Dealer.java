@@ -3,10 +3,10 @@ package dev.lockstep.sync.internal.copy;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
+import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.Deal;
 import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.psync.Shares;
@@ -58,18 +58,13 @@ final class Dealer {
         }
     }
 
-    /** Takes over from members that have stopped. Returns false if the copy had none. */
-    boolean takeBack() throws RetryLaterException, InterruptedException {
-        try (TargetNode records = context.connectToRecords()) {
-            if (Deal.read(records.connection(), context.own()) == null) {
-                return false;
-            }
-        }
+    /** Takes over from members that have stopped. Returns the record to resume from. */
+    CopyRecord takeBack() throws RetryLaterException, InterruptedException {
         try (TargetNodes primaries = context.connect()) {
             TargetStore store = new TargetStore(primaries);
             usable(store, source.shards());
             context.ownership().membership().remove(store.records());
-            return true;
+            return store.storedRecord();
         }
     }
 

@@ -21,6 +21,7 @@ public final class LeaseKeeper implements AutoCloseable {
     private final CopyContext context;
     private final Thread thread;
     private CopyRecord storedRecord = CopyRecord.NOTHING;
+    private @Nullable Deal deal;
     private @Nullable TargetNode primary;
     private volatile @Nullable RuntimeException failure;
 
@@ -36,7 +37,10 @@ public final class LeaseKeeper implements AutoCloseable {
         try {
             keeper.take();
             keeper.thread.start();
-            keeper.readRecord();
+            CopyOptions options = context.options();
+            if (options.member.isOnly() && options.dealsFor == null) { // a member may find a deal that it can join
+                keeper.endDeal();
+            }
         } catch (RetryLaterException e) {
             keeper.close();
             throw new OperatorNeededException("The target cannot be taken: " + e.getMessage(), e);
@@ -58,18 +62,31 @@ public final class LeaseKeeper implements AutoCloseable {
         }
         context.setFacts(TargetFacts.ask(node, context.target().isSharded(), own));
         context.ownership().register().forgetIfDropped(node);
+        deal = Deal.read(node, context.own());
+        readRecord(node);
     }
 
-    /** On a connection of its own, since the renewals have begun. */
-    private void readRecord() throws RetryLaterException, InterruptedException {
-        CopyOptions options = context.options();
-        if (options.member.isOnly() && options.dealsFor == null) { // a member may find a deal that it can join
-            context.ownership().membership().endDeal(context);
+    private void readRecord(ServerConnection node) throws RetryLaterException, InterruptedException {
+        storedRecord = TargetStore.storedRecord(node, context.own()).of(context.options().member);
+    }
+
+    /**
+     * Ends the deal that the target had when the lease of the whole copy was taken, and reads what its members have recorded since.
+     *
+     * @throws OperatorNeededException if a member is at work; the message names it
+     */
+    public void endDeal() throws RetryLaterException, InterruptedException {
+        if (deal != null && !deal.isEnded()) {
+            context.ownership().membership().endDeal(context, deal);
+            try (TargetNode records = context.connectToRecords()) { // the renewals have the other connection
+                readRecord(records.connection());
+            }
         }
-        try (TargetNode records = context.connectToRecords()) {
-            storedRecord = TargetStore.storedRecord(records.connection(), context.own())
-                    .of(options.member);
-        }
+    }
+
+    /** Whether the target had a deal, also an ended one, when the lease was taken. */
+    public boolean foundDeal() {
+        return deal != null;
     }
 
     private ServerConnection node() throws RetryLaterException, InterruptedException {
@@ -96,7 +113,7 @@ public final class LeaseKeeper implements AutoCloseable {
         }
     }
 
-    /** The target's record of a copy at the time when the lease was taken. */
+    /** The target's record of a copy when the lease was taken, or when the deal was ended. */
     public CopyRecord storedRecord() {
         return storedRecord;
     }

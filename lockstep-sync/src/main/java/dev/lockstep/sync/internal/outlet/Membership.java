@@ -8,9 +8,7 @@ import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Lets either the members of one {@link Deal} write to a target, or a single process, but never both. Thread-safe. */
@@ -18,8 +16,6 @@ public final class Membership {
     /* Each member has its own lease, which is valid only while the target stores the member's deal. The process that holds the lease of
      * the whole copy may end the deal once all members' leases have expired. If a member was only frozen, its next renewal then fails,
      * and the Fence blocks the writes that it has sent. */
-
-    private static final long POLL_MILLIS = 200;
 
     private final CopyOptions options;
     private final OwnKeys own;
@@ -109,18 +105,13 @@ public final class Membership {
     }
 
     /**
-     * Ends the target's deal, if it has one. Waits for the end of leases that are not being renewed. The caller has the lease of the whole
+     * Ends the target's deal. Waits for the end of leases that are not being renewed. The caller has the lease of the whole
      * copy.
      *
      * @throws OperatorNeededException if a member is at work; the message names it
      */
-    public void endDeal(CopyContext context) throws RetryLaterException, InterruptedException {
-        Deal deal;
+    void endDeal(CopyContext context, Deal deal) throws RetryLaterException, InterruptedException {
         try (TargetNode records = context.connectToRecords()) { // one that shuts nobody out
-            deal = Deal.read(records.connection(), own);
-            if (deal == null || deal.isEnded()) {
-                return;
-            }
             awaitEndOfLeases(records.connection(), deal);
         }
         try (TargetNodes primaries = context.connect()) {
@@ -140,7 +131,8 @@ public final class Membership {
 
     private void awaitEndOfLeases(ServerConnection node, Deal deal) throws RetryLaterException, InterruptedException {
         List<Member> members = deal.members();
-        Map<Member, Long> before = new HashMap<>();
+        List<LeaseWatch> watches =
+                members.stream().map(member -> new LeaseWatch()).toList();
         while (true) {
             List<Reply> times = node.askIn(
                     0,
@@ -151,8 +143,7 @@ public final class Membership {
             boolean isHeld = false;
             for (int i = 0; i < members.size(); i++) {
                 long left = times.get(i).number(0);
-                Long earlier = before.put(members.get(i), left);
-                if (left == -1 || (earlier != null && left > earlier)) {
+                if (watches.get(i).isRenewed(left)) {
                     String holder = node.ask("GET", own.owner(members.get(i))).string();
                     throw new OperatorNeededException(refusal(deal, String.valueOf(holder), options));
                 }
@@ -161,7 +152,7 @@ public final class Membership {
             if (!isHeld) {
                 return;
             }
-            Thread.sleep(POLL_MILLIS);
+            Thread.sleep(LeaseWatch.POLL_MILLIS);
         }
     }
 

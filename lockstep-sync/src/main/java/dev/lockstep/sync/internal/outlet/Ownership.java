@@ -14,7 +14,6 @@ import java.security.SecureRandom;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -40,8 +39,7 @@ public final class Ownership {
     private static final Logger LOG = LoggerFactory.getLogger(Ownership.class);
     private static final String NAME = "lockstep-sync-";
     private static final String MEMBER = " (member ";
-    private static final long LEASE_MILLIS = 10_000;
-    private static final long POLL_NANOS = 200_000_000;
+    private static final String LEASE_MILLIS = Long.toString(LeaseWatch.LEASE_MILLIS);
 
     private final String owner;
     private final String run;
@@ -114,27 +112,23 @@ public final class Ownership {
      * @throws OperatorNeededException if another live process is the owner; the message names it
      */
     void acquire(ServerConnection node) throws RetryLaterException, InterruptedException {
-        long left = Long.MAX_VALUE;
-        while (!(node.ask("SET", leaseKey, owner, "NX", "PX", Long.toString(LEASE_MILLIS)) instanceof Reply.Status)) {
+        LeaseWatch watch = new LeaseWatch();
+        while (!(node.ask("SET", leaseKey, owner, "NX", "PX", LEASE_MILLIS) instanceof Reply.Status)) {
             String other = node.ask("GET", leaseKey).string();
-            long now = node.ask("PTTL", leaseKey).number(0);
+            boolean isRenewed = watch.isRenewed(node.ask("PTTL", leaseKey).number(0));
             // A member that holds the lease of the whole copy only deals, and gives it back.
             boolean isDealing = options.dealsFor != null && other != null && other.contains(MEMBER);
-            if (!isDealing && (now > left || now > LEASE_MILLIS)) {
+            if (isRenewed && !isDealing) {
                 throw new OperatorNeededException("Another process copies to this target"
                         + (own.isNamed() ? " under the name '" + own.name() + "'" : "")
                         + (options.member.isOnly() ? "" : " as member " + options.member) + ": " + other
                         + ". Stop that one first"
                         + (options.member.isOnly() ? "" : ", or give this one another number"));
             }
-            if (isDealing && now > left) {
+            if (isRenewed) {
                 LOG.info("Waiting for the {}, which prepares the target for all members", other);
             }
-            left = now;
-            LockSupport.parkNanos(POLL_NANOS);
-            if (Thread.interrupted()) {
-                throw new InterruptedException();
-            }
+            Thread.sleep(LeaseWatch.POLL_MILLIS);
         }
         epoch = node.ask("INCR", epochKey).number(0);
         confirmMembership(node, false);
@@ -166,7 +160,7 @@ public final class Ownership {
         if (now == null && mayRetake(node)) {
             register.confirm(node, true); // before any other key, so that a sibling recognises the server
             confirmMembership(node, true);
-            node.ask("SET", leaseKey, owner, "NX", "PX", Long.toString(LEASE_MILLIS));
+            node.ask("SET", leaseKey, owner, "NX", "PX", LEASE_MILLIS);
             now = node.ask("GET", leaseKey).string();
             if (owner.equals(now)) {
                 node.ask("SET", epochKey, Long.toString(epoch), "NX");
@@ -177,7 +171,7 @@ public final class Ownership {
                     + " does, since this one stood still, or was cut off, for longer than its lease";
             check();
         }
-        node.ask("PEXPIRE", leaseKey, Long.toString(LEASE_MILLIS));
+        node.ask("PEXPIRE", leaseKey, LEASE_MILLIS);
         confirmMembership(node, false);
         register.confirm(node, false);
     }
@@ -224,7 +218,7 @@ public final class Ownership {
     /** The commands that restore the lease and the epoch, for the transaction that flushes the target. */
     public List<CommandWords> claim() {
         return List.of(
-                CommandWords.of("SET", leaseKey, owner, "PX", Long.toString(LEASE_MILLIS)),
+                CommandWords.of("SET", leaseKey, owner, "PX", LEASE_MILLIS),
                 CommandWords.of("SET", epochKey, Long.toString(epoch)));
     }
 
