@@ -34,6 +34,7 @@ import java.util.stream.Collectors;
  * comparing. It skips the checkpoints of a copy. Outside database 0, it names a key such as {@code db1 key}.
  */
 final class CopyContents {
+    /* It leaves flushing to Lettuce, which now and then ignores flushCommands() on a connection that it has just opened. */
 
     /**
      * One key.
@@ -64,10 +65,7 @@ final class CopyContents {
         onEach(side, (connection, port, prefix) -> {
             ScanCursor cursor = ScanCursor.INITIAL;
             do {
-                CompletionStage<KeyScanCursor<String>> scanned =
-                        connection.async().scan(cursor, ScanArgs.Builder.limit(PAGE));
-                connection.flushCommands();
-                KeyScanCursor<String> page = await(scanned);
+                KeyScanCursor<String> page = await(connection.async().scan(cursor, ScanArgs.Builder.limit(PAGE)));
                 read(side, connection, page.getKeys().stream().distinct().toList(), prefix, all);
                 cursor = page;
             } while (!cursor.isFinished());
@@ -119,7 +117,6 @@ final class CopyContents {
                                 .build();
                         try (StatefulRedisConnection<String, String> connection =
                                 client.connect(StringCodec.UTF8, uri)) {
-                            connection.setAutoFlushCommands(false);
                             task.read(connection, primary.port(), database == 0 ? "" : "db" + database + " ");
                         }
                     }));
@@ -150,12 +147,10 @@ final class CopyContents {
                         ? node.pexpiretime(key)
                         : node.<Long>eval(EXPIRY_TIME, ScriptOutputType.INTEGER, key))
                 .toList();
-        connection.flushCommands();
         List<CompletableFuture<List<String>>> elements = new ArrayList<>();
         for (int i = 0; i < keys.size(); i++) {
             elements.add(elements(node, keys.get(i), await(types.get(i))).toCompletableFuture());
         }
-        connection.flushCommands();
         for (int i = 0; i < keys.size(); i++) {
             Held held = new Held(await(types.get(i)), await(expiries.get(i)), await(elements.get(i)));
             // A key can expire between TYPE and PEXPIRETIME.
