@@ -8,6 +8,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -28,16 +29,20 @@ class AllShardsFirstIT {
             Copies.fill(source, "new:", 100, 1);
             Copies.fill(target, "old:", 100, 1);
             target.primary().command("ACL", "SETUSER", "default", "-client|kill"); // the wipe must spare all permits
-            LocalServer slow = source.primary(0);
-            slow.command("CONFIG", "SET", "repl-diskless-sync", "yes");
-            slow.command("CONFIG", "SET", "repl-diskless-sync-delay", "1000");
+            List<LocalServer> slow = List.of(source.primary(0), source.primary(8_000));
+            for (LocalServer primary : slow) {
+                primary.command("CONFIG", "SET", "repl-diskless-sync", "yes");
+                primary.command("CONFIG", "SET", "repl-diskless-sync-delay", "1000");
+            }
             try (Sync sync =
                     Copies.slow(source, target, spool).existing(Existing.WIPE).start()) {
-                Copies.awaitTrouble(sync, BOUND, "when all source shards have been checked; it waits for ");
+                SyncProgress.Lane waiting =
+                        Copies.awaitTrouble(sync, BOUND, "when all source shards have been checked; it waits for ");
+                assertThat(waiting.trouble()).as("it names one shard").matches(".* it waits for \\w+");
                 assertThat(Copies.count(target, "old:")).isEqualTo(100);
                 assertThat(Copies.count(target, "new:")).isZero();
 
-                slow.command("CONFIG", "SET", "repl-diskless-sync-delay", "0");
+                slow.forEach(primary -> primary.command("CONFIG", "SET", "repl-diskless-sync-delay", "0"));
                 Copies.awaitInStep(sync, BOUND);
                 assertThat(Copies.count(target, "old:")).isZero();
                 assertThat(Copies.count(target, "new:")).isEqualTo(100);

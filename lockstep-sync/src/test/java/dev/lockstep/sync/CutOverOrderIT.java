@@ -227,6 +227,33 @@ class CutOverOrderIT {
     }
 
     @Test
+    @Tag("full")
+    void theSenderSaysThatTheCopyIsSilentBeforeItGivesUp() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().links(true).start()) {
+            Copies.fill(source, "key:", 10, 10);
+            List<String> lines = new CopyOnWriteArrayList<>();
+            CutOverOrder order = CutOverOrder.to(Deployment.parse(
+                            Copies.slow("redis://127.0.0.1:" + target.primary().directPort())))
+                    .pause(false)
+                    .listener(new CutOverListener() {
+                        @Override
+                        public void step(String line) {
+                            lines.add(line);
+                            target.clientLink(target.primary()).cut();
+                        }
+                    });
+            try (Sync sync = takingOrders(source, target)) {
+                assertThatThrownBy(order::give).hasMessageContaining("has stopped reporting");
+                assertThat(lines)
+                        .filteredOn(line -> line.contains("has not reported for 3 s"))
+                        .hasSize(1);
+                assertThat(sync.awaitOrderedCutOver(Duration.ZERO)).isEmpty();
+            }
+        }
+    }
+
+    @Test
     @Tag("long")
     void aProcessThatWasCutOffDoesNotOverwriteWhatItsSuccessorHasHandedOver() throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();

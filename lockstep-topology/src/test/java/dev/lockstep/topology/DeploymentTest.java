@@ -176,7 +176,7 @@ class DeploymentTest {
         assertThat(credentials(uri).getPassword()).containsExactly("changed".toCharArray());
 
         assertThatThrownBy(() -> parse("redis://:pw@h?passwordFile=" + sentinel))
-                .hasMessageContaining("both");
+                .hasMessageContainingAll("both", "write user:@host");
         assertThatThrownBy(() -> parse("redis://h?passwordFile=" + data)).hasMessageContaining("is empty");
     }
 
