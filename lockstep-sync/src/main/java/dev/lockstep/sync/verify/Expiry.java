@@ -13,6 +13,8 @@ record Expiry(long earliest, long latest) {
     /** Replicas of servers before 7.0 count a TTL from its arrival. Times that differ by at most this much count as equal. */
     private static final long DRIFT = 1_000;
 
+    private static final long SLIGHTLY = 10_000;
+
     static Expiry at(long millis) {
         return millis < 0 ? NEVER : new Expiry(millis, millis);
     }
@@ -27,6 +29,11 @@ record Expiry(long earliest, long latest) {
         return (isNever() || other.isNever())
                 ? isNever() == other.isNever()
                 : earliest <= other.latest && other.earliest <= latest;
+    }
+
+    /** Whether it is after the other one by no more than a few moves of a key between nodes may have taken. */
+    boolean isSlightlyAfter(Expiry other) {
+        return !other.isNever() && earliest > other.latest && earliest - other.latest <= SLIGHTLY;
     }
 
     /** Whether a clock with this reading has passed it. */

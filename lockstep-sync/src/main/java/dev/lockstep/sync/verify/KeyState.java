@@ -25,6 +25,12 @@ record KeyState(String type, Expiry expiry, ValueDigest content, long readAt, bo
         return !source.steady || !target.steady || !differences(source, target).isEmpty();
     }
 
+    /** Whether the only difference is that the key expires slightly later in the target. */
+    static boolean onlyExpiresLate(KeyState source, KeyState target) {
+        return target.expiry.isSlightlyAfter(source.expiry)
+                && differences(source, target).equals(Set.of(Difference.Kind.EXPIRY));
+    }
+
     /** How the two sides of a key differ. A key that is missing on one side because it has expired there does not differ. */
     static Set<Difference.Kind> differences(KeyState source, KeyState target) {
         EnumSet<Difference.Kind> kinds = EnumSet.noneOf(Difference.Kind.class);

@@ -3,6 +3,7 @@ package dev.lockstep.sync.verify;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.EarlyProof;
+import dev.lockstep.sync.internal.outlet.KeysToCopyAgain;
 import dev.lockstep.sync.internal.outlet.TouchedKeys;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -37,9 +38,13 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     /** Nothing lags in the pause, so a difference need not last long. */
     private static final Duration PATIENCE_IN_PAUSE = Duration.ofSeconds(1);
 
+    private static final Duration PATIENCE_WITH_COPY = Duration.ofSeconds(10);
+
     private final VerifyRun run;
     private final VerifySettings settings;
     private final TouchedKeys touched;
+    private final KeysToCopyAgain copyAgain;
+    private final LateExpiries lateExpiries;
     private final Consumer<VerifyResult> results;
     private final Consumer<String> steps;
     private final ProgressLines progress;
@@ -56,12 +61,19 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     private @Nullable VerifyResult last;
 
     /** Connects to both sides. */
-    LiveComparison(VerifySettings settings, TouchedKeys touched, Consumer<VerifyResult> results, Consumer<String> steps)
+    LiveComparison(
+            VerifySettings settings,
+            TouchedKeys touched,
+            KeysToCopyAgain copyAgain,
+            Consumer<VerifyResult> results,
+            Consumer<String> steps)
             throws InterruptedException {
         this.progress = new ProgressLines(steps, this::now);
         this.settings = settings.alsoTelling(progress);
         this.run = VerifyRun.open(this.settings);
         this.touched = touched;
+        this.copyAgain = copyAgain;
+        this.lateExpiries = new LateExpiries(copyAgain::add);
         this.results = results;
         this.steps = steps;
         this.marks = new MarkedKeys(key -> settings.sourceName(key) != null, MOST_BYTES);
@@ -165,6 +177,11 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
             long reportedBefore = reported.get();
             Round round = compare(takeMarked(), progress::onRound);
             long took = now() - begun;
+            if (!marks.hasOverflowed() && lateExpiries.areWorthWaitingFor(now(), PATIENCE_WITH_COPY)) {
+                progress.onLateExpiries(lateExpiries.asked());
+                Thread.sleep(REST_MILLIS);
+                continue;
+            }
             long changes = reported.get() - reportedBefore;
             Narrowing.Next next = marks.hasOverflowed()
                     ? Narrowing.Next.GIVE_UP
@@ -242,6 +259,7 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
         long begun = now();
         Round round = read(keys, meanwhile);
         round.unequal().forEach((database, names) -> names.forEach(name -> markAgain(database, name)));
+        lateExpiries.read(keys, round.late());
         large.removeIf(keys::contains);
         if (large.addAll(round.largeKeys())) {
             largeRestUntil = now() + REST_OF_LARGE_KEYS * (now() - begun);
@@ -292,6 +310,7 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     @Override
     public void close() {
         touched.remove(this);
+        copyAgain.clear();
         targetChanges.close();
         run.close();
     }

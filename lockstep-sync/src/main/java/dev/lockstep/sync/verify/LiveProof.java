@@ -3,6 +3,7 @@ package dev.lockstep.sync.verify;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.outlet.EarlyProof;
+import dev.lockstep.sync.internal.outlet.KeysToCopyAgain;
 import dev.lockstep.sync.internal.outlet.TouchedKeys;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
@@ -50,9 +51,10 @@ record LiveProof(VerifySettings settings, Consumer<VerifyResult> results) implem
     }
 
     @Override
-    public @Nullable Comparison begin(TouchedKeys touched, ServerAccess access, Consumer<String> steps)
+    public @Nullable Comparison begin(
+            TouchedKeys touched, KeysToCopyAgain copyAgain, ServerAccess access, Consumer<String> steps)
             throws InterruptedException {
-        LiveComparison comparison = new LiveComparison(settings, touched, results, steps);
+        LiveComparison comparison = new LiveComparison(settings, touched, copyAgain, results, steps);
         boolean listening = false;
         try {
             comparison.listen(access.loggingInAs(settings.target()));

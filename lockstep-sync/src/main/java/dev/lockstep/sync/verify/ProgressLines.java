@@ -48,6 +48,12 @@ final class ProgressLines implements VerifyListener {
         }
     }
 
+    void onLateExpiries(int keys) {
+        if (keys > 0) {
+            tell("Copying the keys again that expire slightly later in the target: " + count(keys) + " left");
+        }
+    }
+
     private static String count(long number) {
         return String.format(Locale.ROOT, "%,d", number);
     }

@@ -4,6 +4,7 @@ import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.verify.BothSides.Both;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -35,6 +36,7 @@ final class Round {
     private final int keys;
     private final Map<Integer, List<byte[]>> unequal = new TreeMap<>();
     private final List<Large> large = new ArrayList<>();
+    private final Map<DatabaseKey, Expiry> late = new HashMap<>();
     private int read;
     private long bytesOfOthers;
 
@@ -48,6 +50,9 @@ final class Round {
         read++;
         if (KeyState.mayDiffer(states.source(), states.target())) {
             unequal.computeIfAbsent(database, any -> new ArrayList<>()).add(key);
+        }
+        if (KeyState.onlyExpiresLate(states.source(), states.target())) {
+            late.put(DatabaseKey.of(database, key), states.source().expiry());
         }
         Size size = states.source().size();
         if (size.bytes() >= LARGE_BYTES && !size.guessed()) {
@@ -68,6 +73,11 @@ final class Round {
     /** The keys that differed, by database. Call it when the round has ended. */
     synchronized Map<Integer, List<byte[]>> unequal() {
         return unequal;
+    }
+
+    /** Those that only expire late in the target, with the source's time. */
+    synchronized Map<DatabaseKey, Expiry> late() {
+        return late;
     }
 
     synchronized List<DatabaseKey> largeKeys() {

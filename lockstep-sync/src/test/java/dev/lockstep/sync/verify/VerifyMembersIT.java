@@ -9,6 +9,7 @@ import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.Releases;
 import dev.lockstep.sync.internal.outlet.EarlyProof;
+import dev.lockstep.sync.internal.outlet.KeysToCopyAgain;
 import dev.lockstep.sync.internal.outlet.TouchedKeys;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.topology.Deployment;
@@ -141,7 +142,8 @@ class VerifyMembersIT {
         source.run("SET " + LOW + " 1");
         try (NetworkThreads threads = NetworkThreads.start(2);
                 ServerAccess access = ServerAccess.open(Deployment.parse(other.uri()), threads, "lockstep-target");
-                EarlyProof.Comparison comparison = Objects.requireNonNull(proof.begin(touched, access, step -> {}))) {
+                EarlyProof.Comparison comparison =
+                        Objects.requireNonNull(proof.begin(touched, new KeysToCopyAgain(), access, step -> {}))) {
             comparison.compareAll();
             target.run("SET " + LOW + " 2");
             touched.key(0, LOW.getBytes(StandardCharsets.US_ASCII));

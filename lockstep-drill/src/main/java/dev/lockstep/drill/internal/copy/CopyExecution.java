@@ -35,8 +35,6 @@ import java.util.stream.Stream;
 
 /** One run of a copy drill: its servers, its writer, its copiers, its faults and its cut-over. */
 public final class CopyExecution implements AutoCloseable {
-    /* MIGRATE shifts a time of expiry by its own duration. So if slots have moved, the writer rewrites the expiring keys before the
-     * cut-over. The times of expiry must then be equal too. A copy key by key needs no such help: it reads each moved key again. */
 
     private static final Duration LIVE_BOUND = Duration.ofMinutes(2);
     private static final Duration MAKES_UP_WITHIN = Duration.ofSeconds(10);
@@ -206,9 +204,6 @@ public final class CopyExecution implements AutoCloseable {
         }
         waiter.holdsWithin(() -> !source.writer().isBehind(), MAKES_UP_WITHIN);
         source.writer().pause();
-        if (plan.refusal() == null && plan.has(Trait.MOVES_SLOTS)) {
-            source.writer().renew();
-        }
         return problems;
     }
 

@@ -26,8 +26,6 @@ final class CopyFaultTable {
         NEEDS_LIVE_COPY,
         /** The source needs proxies between its servers. */
         CUTS_LINKS,
-        /** MIGRATE moves keys, which shifts their times of expiry. */
-        MOVES_SLOTS,
         /** It strikes the member whose number is the strike's pick, while other faults go on. */
         STRIKES_MEMBER
     }
@@ -66,10 +64,10 @@ final class CopyFaultTable {
             case FREEZE_TARGET -> row(millis(500, 4_000), (it, strike) -> it.freeze(it.target(), strike));
             case MOVE_TARGET_SLOTS ->
                 row(NO_TIME, (it, strike) -> it.move(it.target(), strike.pick()))
-                        .with(Trait.NEEDS_LIVE_COPY, Trait.MOVES_SLOTS);
+                        .with(Trait.NEEDS_LIVE_COPY);
             case MOVE_SOURCE_SLOTS ->
                 row(NO_TIME, (it, strike) -> it.move(it.source(), strike.pick()))
-                        .with(Trait.NEEDS_LIVE_COPY, Trait.MOVES_SLOTS);
+                        .with(Trait.NEEDS_LIVE_COPY);
             case REWIND_SOURCE -> row(NO_TIME, CopyStriker::rewindSource).with(Trait.LOSES_WRITES);
             case EMPTY_SOURCE ->
                 row(millis(1_000, 5_000), CopyStriker::empty)

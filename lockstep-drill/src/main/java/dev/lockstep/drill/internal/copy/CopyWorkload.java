@@ -323,23 +323,4 @@ final class CopyWorkload {
             default -> CopyWrite.of("DEL").key(any("renamed", group));
         };
     }
-
-    /** Writes that reset every key that may expire. */
-    List<CopyWrite> renewedExpiries() {
-        List<CopyWrite> all = new ArrayList<>();
-        for (int i = GROUPS + source * OTHER_KEYS; i < keys + source * OTHER_KEYS; i++) {
-            if (i % 50 == 0) {
-                all.add(expiring(key("lease", i % GROUPS, i)));
-            }
-        }
-        for (int group = 0; group < GROUPS; group++) {
-            for (int which = 0; which < OF_A_GROUP; which++) {
-                all.add(expiring(key("expires", group, which)));
-                all.add(CopyWrite.of("DEL").key(key("brief", group, which)));
-                all.add(CopyWrite.of("PERSIST").key(key("sums", group, which)));
-            }
-        }
-        SampleLoad.expiringKeys().forEach(key -> all.add(CopyWrite.of("DEL").key(key)));
-        return all;
-    }
 }

@@ -349,11 +349,6 @@ final class CopyWriter implements AutoCloseable {
         }
     }
 
-    /** Rewrites every key that expires. Call this after {@link #pause}. */
-    void renew() {
-        sendAll(workload.renewedExpiries());
-    }
-
     @Override
     public void close() {
         stopped = true;

@@ -59,7 +59,7 @@ final class ShareComparison implements AutoCloseable {
     boolean compareEarly() throws InterruptedException {
         Baseline before = baselineNow();
         EarlyProof.Comparison begun = comparesEarly() && proof instanceof EarlyProof early
-                ? early.begin(context.touched(), context.target(), steps)
+                ? early.begin(context.touched(), context.copyAgain(), context.target(), steps)
                 : null;
         comparison = begun;
         baseline = begun == null ? null : before;

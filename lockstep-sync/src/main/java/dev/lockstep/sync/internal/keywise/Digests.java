@@ -86,6 +86,11 @@ final class Digests {
         return change;
     }
 
+    /** Lets the next value of this key count as changed, if it expires. */
+    void forgetExpiry(DatabaseKey key) {
+        table[find(hash(key, null)) + 2] = 0;
+    }
+
     Last last(DatabaseKey key) {
         int at = find(hash(key, null));
         if (table[at] == 0) {

@@ -210,6 +210,11 @@ final class KeyCopier {
         return unchanged;
     }
 
+    /** Writes this key at its next read, although it has not changed at the source. */
+    void distrustExpiry(DatabaseKey key) {
+        digests.forgetExpiry(key);
+    }
+
     private void touch(DatabaseKey key) {
         if (context.touched().hasListeners()) {
             DatabaseKey targetKey = context.selection().atTarget(key);

@@ -147,6 +147,10 @@ final class KeywiseSession implements AutoCloseable {
             coverage.pingFeeds();
         }
         coverage.repairFeeds();
+        for (DatabaseKey key : context.copyAgain().take(share.selection()::hasSourceSlot, pace.batch())) {
+            copier.distrustExpiry(key);
+            marks.add(key);
+        }
         beginRequests();
         boolean urgent = inStepRequests.isUrgent();
         // The round's share is set aside first, or keys that change all the time would leave it none.

@@ -35,6 +35,7 @@ public final class CopyContext {
     private final LongSupplier wallClock;
     private final Libraries libraries = new Libraries();
     private final TouchedKeys touched = new TouchedKeys();
+    private final KeysToCopyAgain copyAgain = new KeysToCopyAgain();
     private final StuckKeys stuckKeys = new StuckKeys();
     private final PendingWipe wipe = new PendingWipe();
     private final FormerKeys formerKeys = new FormerKeys();
@@ -147,6 +148,10 @@ public final class CopyContext {
 
     public TouchedKeys touched() {
         return touched;
+    }
+
+    public KeysToCopyAgain copyAgain() {
+        return copyAgain;
     }
 
     public Libraries libraries() {

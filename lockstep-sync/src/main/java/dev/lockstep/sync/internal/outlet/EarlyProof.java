@@ -17,7 +17,8 @@ public interface EarlyProof {
      * @return null if the target does not report its changes; the caller must then compare everything in the pause
      */
     @Nullable
-    Comparison begin(TouchedKeys touched, ServerAccess target, Consumer<String> steps) throws InterruptedException;
+    Comparison begin(TouchedKeys touched, KeysToCopyAgain copyAgain, ServerAccess target, Consumer<String> steps)
+            throws InterruptedException;
 
     /**
      * Compares every key, once the writes have ended.

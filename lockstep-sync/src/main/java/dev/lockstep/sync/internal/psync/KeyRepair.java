@@ -93,12 +93,16 @@ final class KeyRepair implements TouchedKeys.Listener {
     void advance(Generation generation) throws RetryLaterException, InterruptedException {
         Trips trips = session.trips();
         if (values.isEmpty()) {
+            int batch = trips.both().batch(BATCH_KEYS);
+            context.copyAgain()
+                    .take(this::hasSlot, doubts.roomUpTo(batch))
+                    .forEach(key -> doubts.add(context.selection().atTarget(key)));
             // A far copy rests for as long as a batch takes, unless the source is silent. Otherwise its stream would
             // always be held.
             long rest = copy.frontier() < generation.end() ? 4 * trips.both().millis() : 0;
             if (!doubts.isEmpty()
                     && context.now() - begunAt >= READ_EVERY_NANOS + TimeUnit.MILLISECONDS.toNanos(rest)) {
-                readValues(doubts.first(trips.both().batch(BATCH_KEYS)));
+                readValues(doubts.first(batch));
             }
         } else if (copy.hasPassed(heldAt)) {
             copy.drain();
@@ -112,12 +116,16 @@ final class KeyRepair implements TouchedKeys.Listener {
         }
     }
 
+    private boolean hasSlot(int atSource) {
+        return gate == null || gate.has(atSource);
+    }
+
     private void readValues(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
         begunAt = context.now();
         List<DatabaseKey> toRead = new ArrayList<>();
         List<DatabaseKey> needNoRepair = new ArrayList<>();
         for (DatabaseKey key : keys) {
-            if (gate == null || gate.has(context.selection().sourceSlot(key.bytes()))) {
+            if (hasSlot(context.selection().sourceSlot(key.bytes()))) {
                 toRead.add(key);
             } else {
                 needNoRepair.add(key); // the stream of its new shard has brought the whole key
@@ -228,7 +236,7 @@ final class KeyRepair implements TouchedKeys.Listener {
 
     private void put(List<SourceReader.Value> due) throws RetryLaterException, InterruptedException {
         if (!leftoversRemoved) {
-            writer.removeLeftovers(slot -> gate == null || gate.has(slot));
+            writer.removeLeftovers(this::hasSlot);
             leftoversRemoved = true;
         }
         writer.put(due.stream()

@@ -129,12 +129,21 @@ final class KeysInDoubt {
         fields.remove(key);
         if (selection.copies(key) && keys.putIfAbsent(key, frontier) == null) {
             unwritten.add(key);
-            long most = Math.min(MOST, room.getAsLong() / MemoryBudget.LISTED_KEY_BYTES);
+            long most = most();
             if (keys.size() > most) {
                 throw new DivergenceException("more than " + most + " keys would have to be copied one by one"
                         + (most < MOST ? ". A larger heap (-Xmx) has room for more" : ""));
             }
         }
+    }
+
+    private long most() {
+        return Math.min(MOST, room.getAsLong() / MemoryBudget.LISTED_KEY_BYTES);
+    }
+
+    /** How many keys may be added by choice, so that there are at most so many, and half of the room is left. */
+    int roomUpTo(int wanted) {
+        return (int) Math.min(wanted, most() / 2) - keys.size();
     }
 
     /**
