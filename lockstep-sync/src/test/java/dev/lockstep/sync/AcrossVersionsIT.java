@@ -2,6 +2,7 @@ package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -23,6 +24,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Copies between servers of two releases, both ways: equal, or a message that names what cannot cross. One is that of
@@ -80,6 +83,34 @@ class AcrossVersionsIT {
         try (LocalDeployment source = other();
                 LocalDeployment target = one()) {
             becomesEqual(source, target);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aClaimOfADeletedEntryLeavesTheSamePendingEntries(boolean fromOne) throws InterruptedException {
+        try (LocalDeployment source = fromOne ? one() : other();
+                LocalDeployment target = fromOne ? other() : one();
+                Sync sync = start(source, target)) {
+            Copies.awaitInStep(sync, BOUND);
+            for (String line : List.of(
+                    "XADD s 1-1 f v",
+                    "XADD s 2-1 f v",
+                    "XGROUP CREATE s g 0",
+                    "XREADGROUP GROUP g first STREAMS s >",
+                    "XDEL s 1-1",
+                    "XCLAIM s g second 0 1-1 2-1")) {
+                source.primary().command(line.split(" ", -1));
+            }
+            Object pending = source.primary().command("XPENDING", "s", "g");
+            await().atMost(BOUND)
+                    .ignoreExceptions()
+                    .untilAsserted(() -> assertThat(target.primary().command("XPENDING", "s", "g"))
+                            .isEqualTo(pending));
+            assertThat(Verify.between(Copying.patient(source), Copying.patient(target))
+                            .run()
+                            .differences())
+                    .isEmpty();
         }
     }
 

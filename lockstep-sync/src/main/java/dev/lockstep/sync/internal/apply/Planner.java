@@ -31,6 +31,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** Decides how units are applied to one target. Confined to one thread. */
@@ -41,6 +42,7 @@ public final class Planner {
             Set.of(ReplicatedCommand.HPEXPIREAT, ReplicatedCommand.HSETEX);
 
     private static final byte[] OWN = OwnKeys.beginning();
+    private static final int FIRST_ID_OF_XCLAIM = 5;
 
     private final TargetShape target;
     private final TargetFit fit;
@@ -52,6 +54,7 @@ public final class Planner {
 
     private boolean delaysExpiry;
     private boolean claimsDeletedEntries;
+    private boolean readsClaimedEntries;
     private Supplier<List<String>> fenceKeys = List::of;
 
     /**
@@ -82,6 +85,11 @@ public final class Planner {
      */
     public void expectClaimsOfDeletedEntries() {
         claimsDeletedEntries = true;
+    }
+
+    /** Says that only the target is older than Redis 7.0. It would keep such an entry pending, and shows that only without JUSTID. */
+    public void readClaimedEntries() {
+        readsClaimedEntries = true;
     }
 
     public boolean delaysExpiry() {
@@ -186,9 +194,21 @@ public final class Planner {
             SlotCommand command = one.command();
             if (claimsDeletedEntries && command.command() == ReplicatedCommand.XCLAIM) {
                 add(command, ExpectedReply.SOMETHING);
+            } else if (readsClaimedEntries && command.command() == ReplicatedCommand.XCLAIM) {
+                add(withoutJustId(command), ExpectedReply.SOMETHING);
             } else {
                 add(command, mayExistAlready ? ExpectedReply.ANY : command.reply());
             }
+        }
+
+        /** A primary sends RETRYCOUNT with it, so the count of deliveries stays right. */
+        private static SlotCommand withoutJustId(SlotCommand claim) {
+            CommandWords words = claim.words();
+            byte[][] kept = IntStream.range(0, words.count())
+                    .filter(word -> word < FIRST_ID_OF_XCLAIM || !words.is(word, "JUSTID"))
+                    .mapToObj(words::bytes)
+                    .toArray(byte[][]::new);
+            return new SlotCommand(claim.command(), CommandWords.of(kept), claim.slot());
         }
 
         @Override

@@ -47,6 +47,9 @@ public record TargetCommand(int database, CommandWords words, ExpectedReply expe
         }
         if (reply instanceof Reply.Many many) {
             List<Reply> elements = many.elements();
+            if (elements.contains(Reply.Nil.NIL) && words.is(0, "XCLAIM")) {
+                return new Mismatch("it keeps a deleted entry pending");
+            }
             int positive = (int) elements.stream()
                     .filter(element -> element instanceof Reply.Count number && number.value() > 0)
                     .count();

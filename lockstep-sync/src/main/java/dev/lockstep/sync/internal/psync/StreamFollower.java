@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.LargeCommands;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
@@ -81,6 +82,8 @@ final class StreamFollower {
         planner.keepInPlace(context.fence()::keys);
         if (session.reader().isRedisBefore7()) {
             planner.expectClaimsOfDeletedEntries();
+        } else if (!context.targetFormat().knows(RdbFormat.REDIS_7)) {
+            planner.readClaimedEntries();
         }
         CatchUp catchUp = new CatchUp(recordWriter, planner, doubts, lateWrites, expiring, session, generation);
         CommandStream stream =
