@@ -28,7 +28,7 @@ class AllShardsFirstIT {
                 LocalDeployment target = LocalRedis.standalone().start()) {
             Copies.fill(source, "new:", 100, 1);
             Copies.fill(target, "old:", 100, 1);
-            target.primary().command("ACL", "SETUSER", "default", "-client|kill"); // the wipe must spare all permits
+            Releases.setRight(target, "-client|kill"); // the wipe must spare all permits
             List<LocalServer> slow = List.of(source.primary(0), source.primary(8_000));
             for (LocalServer primary : slow) {
                 primary.command("CONFIG", "SET", "repl-diskless-sync", "yes");

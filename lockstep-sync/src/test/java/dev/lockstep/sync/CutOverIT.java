@@ -147,6 +147,7 @@ class CutOverIT {
             long acknowledged = load.acknowledged[0].get();
             assertThat(end.done()).isFalse();
             assertThat(end.held()).isZero();
+            Releases.endPauseOfRedis6(source);
             Awaitility.await().atMost(Duration.ofSeconds(8)).until(() -> load.acknowledged[0].get() > acknowledged + 5);
             load.end();
             SyncIT.assertEqual(source, target);
@@ -174,8 +175,11 @@ class CutOverIT {
                     .hasMessageContaining("The source takes writes again")
                     .hasMessageContaining("start");
             long acknowledged = load.acknowledged[0].get();
+            Releases.endPauseOfRedis6(source);
             Awaitility.await().atMost(Duration.ofSeconds(8)).until(() -> load.acknowledged[0].get() > acknowledged + 5);
-            assertThat(told).hasSize(2);
+            assertThat(told)
+                    .filteredOn(line -> !line.contains("left to run out"))
+                    .hasSize(2);
         }
     }
 
@@ -228,6 +232,7 @@ class CutOverIT {
             thread.interrupt();
             thread.join();
             assertThat(thrown.get()).isInstanceOf(InterruptedException.class);
+            Releases.endPauseOfRedis6(source);
             writer.send("INCR", "count");
             writer.flush();
             assertThat(Duration.ofNanos(System.nanoTime() - begun))

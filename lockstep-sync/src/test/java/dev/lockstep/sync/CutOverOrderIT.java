@@ -205,6 +205,7 @@ class CutOverOrderIT {
                 assertThatThrownBy(order::give)
                         .hasMessageContaining("The target was emptied")
                         .hasMessageEndingWith("Sync keeps running");
+                Releases.endPauseOfRedis6(source);
                 source.primary().command("DEL", "key:1");
                 await().atMost(BOUND).until(() -> target.primary().command("GET", "key:1") == null);
                 assertThat(order.give().cutOver().done()).isTrue();

@@ -210,7 +210,9 @@ class DistanceIT {
                 backup.moment("marked");
                 assertThat(running.warnings).isEmpty();
             }
-            assertThat(source.primaries().get(0).calls("client|pause")).isPositive();
+            if (Releases.knows(source, "CLIENT|PAUSE")) { // Redis 6 counts no subcommands
+                assertThat(source.primaries().get(0).calls("client|pause")).isPositive();
+            }
             Restore.named(folder, "marked").to(Deployment.parse(target.uri())).run();
             both.forEach(side -> side.distance(Duration.ZERO));
             SyncIT.assertEqual(source, target);

@@ -85,7 +85,7 @@ class FenceIT {
     private static LocalDeployment target(LocalRedis plan, String... rights) {
         LocalDeployment target = plan.start();
         for (String right : rights) {
-            target.dataNodes().forEach(node -> node.command("ACL", "SETUSER", "default", right));
+            Releases.setRight(target, right);
         }
         return target;
     }

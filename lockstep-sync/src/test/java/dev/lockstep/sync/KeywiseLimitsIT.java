@@ -110,7 +110,7 @@ class KeywiseLimitsIT {
                         .config("client-query-buffer-limit", "1mb")
                         .start()) {
             run(source, "SETRANGE large 3000000 x");
-            run(target, "ACL SETUSER default -config|get");
+            Releases.setRight(target, "-config|get");
             try (Sync sync = Copies.slow(source, target, spool).start()) {
                 assertThatThrownBy(() -> sync.awaitInStep(BOUND))
                         .hasMessageContainingAll("3 attempts", "large", "client-query-buffer-limit", "--exclude");

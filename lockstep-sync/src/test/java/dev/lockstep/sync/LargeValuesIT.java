@@ -171,7 +171,7 @@ class LargeValuesIT {
         try (LocalDeployment source = plain();
                 LocalDeployment target =
                         LocalRedis.standalone().config(setting, "1mb").start()) {
-            run(target, "ACL SETUSER default -config|get");
+            Releases.setRight(target, "-config|get");
             String write = "SET large " + "x".repeat(3 << 20);
             run(source, live ? "SET small 1" : write);
             try (Sync sync = Copies.slow(source, target, folder).start()) {

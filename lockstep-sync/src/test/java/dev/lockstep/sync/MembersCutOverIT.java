@@ -86,6 +86,7 @@ class MembersCutOverIT {
                 assertThat(unequal.verification().differences())
                         .extracting(Difference::key)
                         .containsExactly(OF_LAST_MEMBER);
+                Releases.endPauseOfRedis6(source);
                 source.primary(16_000).command("SET", OF_LAST_MEMBER, "again");
 
                 all.get(1).close();

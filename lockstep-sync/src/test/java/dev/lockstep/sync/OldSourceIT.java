@@ -130,6 +130,7 @@ class OldSourceIT {
         if (!OLD.isBlank()) {
             return plan.serverBin(Path.of(OLD));
         }
+        Releases.assumeRedis7("the source only pretends to be older, which a target of Redis 6 shows");
         for (String command : LATER_COMMANDS) {
             plan = plan.config("rename-command", command + " \"\"");
         }

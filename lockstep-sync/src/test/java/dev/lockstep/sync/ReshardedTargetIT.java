@@ -30,6 +30,7 @@ class ReshardedTargetIT {
     @ParameterizedTest
     @CsvSource({"PSYNC,1", "PSYNC,2", "KEY_BY_KEY,1"})
     void aCutOverRestoresTheExpiryTimesOfMovedKeys(Way way, int members) throws InterruptedException {
+        Releases.assumeRedis7("needs PEXPIRETIME");
         try (LocalDeployment source = LocalRedis.cluster().replicas(0).start();
                 LocalDeployment target = LocalRedis.cluster().replicas(0).start()) {
             try (Writer writer = new Writer(source)) {

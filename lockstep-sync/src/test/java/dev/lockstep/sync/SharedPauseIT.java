@@ -2,7 +2,6 @@ package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -36,8 +35,8 @@ class SharedPauseIT {
         return source;
     }
 
-    private static void assumeCountersOfPauses(LocalDeployment source) {
-        assumeFalse(source.serverVersion().startsWith("6."), "needs the counters of subcommands");
+    private static void assumeCountersOfPauses() {
+        Releases.assumeRedis7("needs the counters of subcommands");
     }
 
     @Test
@@ -46,7 +45,7 @@ class SharedPauseIT {
                 LocalDeployment target = LocalRedis.standalone().start();
                 Sync first = copy("a", source, target);
                 Sync second = copy("b", source, target)) {
-            assumeCountersOfPauses(source);
+            assumeCountersOfPauses();
             LocalServer primary = source.primary();
             List<String> steps = new ArrayList<>();
             for (int alone = 1; alone <= 2; alone++) { // the second time, the server has counted earlier pauses
@@ -110,7 +109,7 @@ class SharedPauseIT {
         try (LocalDeployment source = source();
                 LocalDeployment target = LocalRedis.standalone().start();
                 Sync sync = copy("a", source, target)) {
-            assumeCountersOfPauses(source);
+            assumeCountersOfPauses();
             Proof disturbed = () -> source.primary().command("CLIENT", "UNPAUSE") != null;
             assertThatThrownBy(() -> sync.cutOver(HOLD, disturbed, line -> {}))
                     .isInstanceOf(SyncException.class)

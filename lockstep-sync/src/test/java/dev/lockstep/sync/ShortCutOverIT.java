@@ -143,6 +143,7 @@ class ShortCutOverIT {
                     assertThat(found.key()).isEqualTo(key);
                     assertThat(found.findings().get(0).kind()).isEqualTo(kind);
                 });
+                Releases.endPauseOfRedis6(source);
                 assertThat(source.primary().command("SET", "after", "1")).isEqualTo("OK");
                 assertThat(target.primary().command("EXISTS", OwnKeys.UNNAMED.records()))
                         .isEqualTo(1L);
@@ -223,6 +224,7 @@ class ShortCutOverIT {
                                 () -> target.primary().command(command.split(" ", -1))))
                         .isInstanceOf(SyncException.class)
                         .hasMessageContaining("The source takes writes again");
+                Releases.endPauseOfRedis6(source);
                 assertThat(source.primary().command("SET", "after", "1")).isEqualTo("OK");
             }
         }

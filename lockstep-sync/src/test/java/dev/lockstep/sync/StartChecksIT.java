@@ -58,6 +58,7 @@ class StartChecksIT {
 
     @Test
     void aCircleIsFoundAlthoughTheSourceIsLoading() throws Exception {
+        Releases.assumeRedis7("needs loading-process-events-interval-bytes");
         try (LocalDeployment a = LocalRedis.standalone().start();
                 LocalDeployment b = LocalRedis.standalone()
                         .config("appendonly", "no")
