@@ -30,9 +30,11 @@ class AllShardsFirstIT {
             Copies.fill(target, "old:", 100, 1);
             Releases.setRight(target, "-client|kill"); // the wipe must spare all permits
             List<LocalServer> slow = List.of(source.primary(0), source.primary(8_000));
-            for (LocalServer primary : slow) {
-                primary.command("CONFIG", "SET", "repl-diskless-sync", "yes");
-                primary.command("CONFIG", "SET", "repl-diskless-sync-delay", "1000");
+            for (LocalServer primary : slow) { // a snapshot must wait for the rewrite of the append-only file
+                primary.command("CONFIG", "SET", "appendonly", "no");
+                primary.command("CONFIG", "SET", "rdb-key-save-delay", "100000000");
+                primary.command("CONFIG", "SET", "appendonly", "yes");
+                primary.command("CONFIG", "SET", "rdb-key-save-delay", "0");
             }
             try (Sync sync =
                     Copies.slow(source, target, spool).existing(Existing.WIPE).start()) {
@@ -42,7 +44,7 @@ class AllShardsFirstIT {
                 assertThat(Copies.count(target, "old:")).isEqualTo(100);
                 assertThat(Copies.count(target, "new:")).isZero();
 
-                slow.forEach(primary -> primary.command("CONFIG", "SET", "repl-diskless-sync-delay", "0"));
+                slow.forEach(primary -> primary.command("CONFIG", "SET", "appendonly", "no"));
                 Copies.awaitInStep(sync, BOUND);
                 assertThat(Copies.count(target, "old:")).isZero();
                 assertThat(Copies.count(target, "new:")).isEqualTo(100);

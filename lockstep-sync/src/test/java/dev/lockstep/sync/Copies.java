@@ -8,7 +8,7 @@ import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.awaitility.Awaitility;
 
@@ -55,14 +55,14 @@ final class Copies {
 
     /** Waits until some shard is hindered by something that has these words. */
     static SyncProgress.Lane awaitTrouble(Sync sync, Duration bound, String words) {
+        Predicate<SyncProgress.Lane> hasWords = lane -> lane.trouble().contains(words);
         return Awaitility.await()
                 .atMost(bound)
                 .pollInterval(Duration.ofMillis(10)) // the next attempt may end the trouble after 100 ms
-                .until(
-                        () -> sync.progress().lanes().stream()
-                                .filter(lane -> lane.trouble().contains(words))
-                                .findAny(),
-                        Optional::isPresent)
+                .until(() -> sync.progress().lanes(), lanes -> lanes.stream().anyMatch(hasWords))
+                .stream()
+                .filter(hasWords)
+                .findAny()
                 .orElseThrow();
     }
 

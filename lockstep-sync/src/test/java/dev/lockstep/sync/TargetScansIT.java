@@ -15,11 +15,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** A first copy of many shards scans the target no more often than that of one. */
 @Tag("full")
+@Isolated("a shard that falls behind, as on a busy machine, scans again by itself")
 @Execution(ExecutionMode.SAME_THREAD)
 class TargetScansIT {
 

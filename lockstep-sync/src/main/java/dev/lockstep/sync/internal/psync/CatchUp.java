@@ -208,6 +208,7 @@ final class CatchUp implements StreamCopy.Inspector {
     }
 
     private Pages scan() throws RetryLaterException, InterruptedException {
+        LOG.debug("Source shard {} scans the target for its keys that expire", session.shardNumber());
         return session.sweep().times(this::trueTime)::page;
     }
 
