@@ -9,7 +9,10 @@ import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** One calling thread: GET and SET on random keys, or MGET, every reply checked. */
+/**
+ * One calling thread: GET and SET on random keys, or MGET, every reply checked. It makes at least one call, since on a busy machine a
+ * short round may be over before the thread runs.
+ */
 final class CallingThread implements Runnable {
 
     private final Contender contender;
@@ -56,10 +59,10 @@ final class CallingThread implements Runnable {
     private void block(Calls calls) {
         var random = ThreadLocalRandom.current();
         long count = 0;
-        while (running.getAsBoolean()) {
+        do {
             call(calls, Keys.any(random), isWrite(count));
             count++;
-        }
+        } while (running.getAsBoolean());
         answered.set(count);
     }
 
@@ -74,14 +77,14 @@ final class CallingThread implements Runnable {
     private void readMany(Calls calls) {
         var random = ThreadLocalRandom.current();
         long count = 0;
-        while (running.getAsBoolean()) {
+        do {
             String[] names = Keys.some(shape.keys(), random);
             List<@Nullable String> replies = calls.mget(names);
             if (replies.size() != names.length || !replies.stream().allMatch(Keys.VALUE::equals)) {
                 throw wrong("MGET", replies.toString());
             }
             count++;
-        }
+        } while (running.getAsBoolean());
         answered.set(count);
     }
 
@@ -93,7 +96,7 @@ final class CallingThread implements Runnable {
         BiConsumer<@Nullable String, @Nullable Throwable> onSet =
                 (reply, error) -> finish(inFlight, error, reply, true);
         long count = 0;
-        while (running.getAsBoolean()) {
+        do {
             inFlight.acquireUninterruptibly();
             String key = Keys.any(random);
             if (!isWrite(count++)) {
@@ -101,7 +104,7 @@ final class CallingThread implements Runnable {
             } else {
                 calls.set(key, Keys.VALUE, onSet);
             }
-        }
+        } while (running.getAsBoolean());
         calls.flush();
         inFlight.acquireUninterruptibly(shape.window());
     }
