@@ -1,6 +1,7 @@
 package dev.lockstep.readthrough;
 
 import dev.lockstep.readthrough.DatabaseException.Reason;
+import dev.lockstep.readthrough.internal.log.LogSource;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
@@ -33,8 +34,6 @@ final class Locks {
 
     /** Sets our advisory locks apart from the application's own, in PostgreSQL: the letters LOCK. */
     private static final int FAMILY = 0x4C4F434B;
-
-    private static final int LOCK_WAIT_TIMEOUT = 1205;
 
     /**
      * What a writer learns with its locks.
@@ -167,7 +166,7 @@ final class Locks {
                 return answer(statement);
             }
         } catch (SQLException e) {
-            if (database.isMysql() && e.getErrorCode() == LOCK_WAIT_TIMEOUT) {
+            if (database.isMysql() && LogSource.isLockTimeout(e)) {
                 throw new DatabaseException(
                         Reason.TABLE_LOCKED,
                         "The table lockstep_lock is locked as a whole, for example by a backup.",

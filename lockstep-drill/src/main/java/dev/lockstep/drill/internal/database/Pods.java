@@ -8,6 +8,7 @@ import dev.lockstep.drill.internal.database.CacheRun.Status;
 import dev.lockstep.drill.internal.faults.CallCount;
 import dev.lockstep.drill.internal.faults.Pod;
 import dev.lockstep.drill.internal.faults.PodMain;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -52,11 +53,12 @@ final class Pods implements AutoCloseable {
 
     /** Starts the processes, and returns when each has connected its caches and warmed them up. */
     void connect(DrillDatabase database, String redis, long seed, boolean hasFollower) throws InterruptedException {
+        List<Path> jars = database.jarsOfPods();
         for (int number = 1; number <= DatabaseWorkload.PODS; number++) {
-            pods.add(new Pod<>(number, CacheProgram.class, database.jarsOfPods(), SMALL_JVM));
+            pods.add(new Pod<>(number, CacheProgram.class, jars, SMALL_JVM));
         }
         if (hasFollower) { // first, so that it is one of the two that follow
-            follower = new Pod<>(FOLLOWER, CacheProgram.class, database.jarsOfPods(), SMALL_JVM);
+            follower = new Pod<>(FOLLOWER, CacheProgram.class, jars, SMALL_JVM);
             CacheProgram.Setup setup = database.setupOf(FOLLOWER, seed, redis);
             Pod.await(follower.command(program -> program.connect(setup)));
             Pod.await(follower.command(CacheProgram::awaitFollowing));
