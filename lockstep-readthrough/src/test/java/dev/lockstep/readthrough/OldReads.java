@@ -156,7 +156,8 @@ public abstract class OldReads {
     void aLoadLeavesAFormerPrimaryThatStillTakesWrites() throws Exception {
         DatabasePair pair = pair();
         LocalDeployment redis = redis();
-        TestPool pool = add(new TestPool(url(pair.primary()), 40));
+        // A search ends this many connections however slow the machine is. PrimarySearchTest has larger pools, on its own clock.
+        TestPool pool = add(new TestPool(url(pair.primary()), 16));
         App reader = app(redis, pool, NEVER_OLDER);
         warm(reader, 1);
         String next = promote(pair);
