@@ -36,7 +36,7 @@ import picocli.CommandLine.Option;
             "",
             "If the URI has no password, that of LOCKSTEP_SOURCE_AUTH is used, or else that of REDISCLI_AUTH.",
             "",
-            "Exit codes:",
+            "Exit codes, besides those in ${ROOT-COMMAND-NAME} --help:",
             "  0    stopped by Ctrl-C, or --once or --moment is done",
             "  130  --once or --moment was stopped before it was done",
             "",

@@ -30,7 +30,7 @@ import picocli.CommandLine.Option;
             "",
             "If the URI has no password, that of LOCKSTEP_TARGET_AUTH is used, or else that of REDISCLI_AUTH.",
             "",
-            "Exit codes:",
+            "Exit codes, besides those in ${ROOT-COMMAND-NAME} --help:",
             "  0    done: point the application to the target now",
             "  1    no sync took the order, or the cut-over failed",
             "  3    the two sides differ",

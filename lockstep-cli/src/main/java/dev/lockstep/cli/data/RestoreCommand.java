@@ -34,7 +34,7 @@ import picocli.CommandLine.Parameters;
             "",
             "If the URI has no password, that of LOCKSTEP_TARGET_AUTH is used, or else that of REDISCLI_AUTH.",
             "",
-            "Exit codes:",
+            "Exit codes, besides those in ${ROOT-COMMAND-NAME} --help:",
             "  0    restored",
             "  1    the backup lacks that moment, the target has keys, or the command failed",
             "  3    --salvage has left something out",

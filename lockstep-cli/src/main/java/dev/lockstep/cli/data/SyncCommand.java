@@ -57,7 +57,7 @@ import picocli.CommandLine.Option;
             "",
             "For the forms of a URI see: ${ROOT-COMMAND-NAME} status --help",
             "",
-            "Exit codes:",
+            "Exit codes, besides those in ${ROOT-COMMAND-NAME} --help:",
             "  0    stopped by Ctrl-C, or --until-caught-up, a cut-over or a load is done",
             "  3    the two differ at the cut-over, or --salvage has left something out",
             "  130  --until-caught-up, --cut-over or a load was stopped before it was done",
