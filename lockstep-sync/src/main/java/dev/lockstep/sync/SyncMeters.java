@@ -61,10 +61,7 @@ public final class SyncMeters implements MeterBinder {
                     .tag("phase", phase.name().toLowerCase(Locale.ROOT))
                     .register(registry);
         }
-        gauge(
-                        "lockstep.sync.hindered",
-                        "Shards that make no progress",
-                        count(shard -> !shard.trouble().isEmpty()))
+        gauge("lockstep.sync.hindered", "Shards that make no progress", count(Lane::isHindered))
                 .register(registry);
         gauge(
                         "lockstep.sync.in.step",

@@ -41,7 +41,8 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
      * @param written the replication offset up to which the source has written, as far as this process knows
      * @param units how many commands and transactions have been applied since the start
      * @param lagMillis how long the oldest received write has been waiting to be applied
-     * @param trouble what stalls the copy, as text for the user; empty if nothing does
+     * @param trouble what stalls the copy or keeps it from becoming live, as text for the user; empty if nothing does
+     * @param isOnlyDelayed whether the copy goes on applying writes, so that the trouble only says why it is not live yet
      */
     public record Lane(
             String shard,
@@ -53,7 +54,28 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
             long written,
             long units,
             long lagMillis,
-            String trouble) {
+            String trouble,
+            boolean isOnlyDelayed) {
+
+        /** A shard whose trouble, if it has one, stalls the copy. */
+        public Lane(
+                String shard,
+                Phase phase,
+                long snapshotBytes,
+                long snapshotTotal,
+                long keys,
+                long applied,
+                long written,
+                long units,
+                long lagMillis,
+                String trouble) {
+            this(shard, phase, snapshotBytes, snapshotTotal, keys, applied, written, units, lagMillis, trouble, false);
+        }
+
+        /** Whether the copy makes no progress, for the reason that {@link #trouble} gives. */
+        public boolean isHindered() {
+            return !trouble.isEmpty() && !isOnlyDelayed;
+        }
 
         /** How many bytes of the stream the target does not hold yet; of no meaning before the full copy is done. */
         public long lagBytes() {

@@ -190,6 +190,7 @@ class DistanceIT {
                     writer.send("RENAME", "b", "a");
                     return sync.progress().lanes().get(0).trouble().contains("across slots");
                 });
+                assertThat(sync.progress().lanes().get(0).isHindered()).isFalse();
             }
         }
     }

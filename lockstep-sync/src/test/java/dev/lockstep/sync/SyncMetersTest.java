@@ -16,6 +16,16 @@ class SyncMetersTest {
     }
 
     @Test
+    void aCopyThatIsOnlySlowIsNotHindered() {
+        SyncProgress.Lane slow = new SyncProgress.Lane(
+                "shard", SyncProgress.Phase.CATCH_UP, 10, 10, 7, 50, 80, 3, 200, "too slow", true);
+        SimpleMeterRegistry registry = new SimpleMeterRegistry();
+        SyncMeters meters = new SyncMeters(() -> new SyncProgress(Duration.ZERO, List.of(slow)));
+        meters.bindTo(registry);
+        assertThat(registry.get("lockstep.sync.hindered").gauge().value()).isZero();
+    }
+
+    @Test
     void theyTellWhatTheCopyTells() {
         AtomicReference<SyncProgress> now = new AtomicReference<>(new SyncProgress(Duration.ZERO, List.of()));
         SimpleMeterRegistry registry = new SimpleMeterRegistry();

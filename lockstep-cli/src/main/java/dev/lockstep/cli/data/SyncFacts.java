@@ -38,7 +38,7 @@ record SyncFacts(
      * @param commands how many commands and transactions of the stream have been applied
      * @param lagBytes how much of the stream the target does not hold yet; null before the full copy is done
      * @param lagMillis how long the oldest of those bytes has waited here; null before the full copy is done
-     * @param problem what blocks the copy; null if nothing does
+     * @param problem what blocks the copy, or keeps it from becoming live; null if nothing does
      */
     record ShardFacts(
             String shard,

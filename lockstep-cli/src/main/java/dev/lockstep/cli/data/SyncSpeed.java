@@ -82,9 +82,9 @@ final class SyncSpeed {
                 endIsKnown ? merged(shards, ShardFacts::secondsLeft, Math::max) : null,
                 following ? merged(shards, ShardFacts::lagBytes, Long::sum) : null,
                 following ? merged(shards, ShardFacts::lagMillis, Math::max) : null,
-                shards.stream()
-                        .filter(shard -> shard.problem() != null)
-                        .map(shard -> (shards.size() > 1 ? shard.shard() + ": " : "") + shard.problem())
+                now.lanes().stream()
+                        .filter(SyncProgress.Lane::isHindered)
+                        .map(shard -> (shards.size() > 1 ? shard.shard() + ": " : "") + shard.trouble())
                         .findFirst()
                         .orElse(null),
                 comparison,

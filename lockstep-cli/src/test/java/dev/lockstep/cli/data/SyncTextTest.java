@@ -6,6 +6,7 @@ import dev.lockstep.sync.Member;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.SyncProgress.Lane;
 import dev.lockstep.sync.SyncProgress.Phase;
+import dev.lockstep.watch.CopyState;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -82,6 +83,15 @@ class SyncTextTest {
         SyncFacts facts = at(1, following(Phase.LIVE, 4096, 4096, 0, "no stream from the source"));
         assertThat(facts.inStep()).isFalse();
         assertThat(SyncText.line(facts)).isEqualTo("1 s  one: live, lag 0 B, 0.0 s (no stream from the source)");
+    }
+
+    @Test
+    void aSlowCopySaysWhyButIsNotHinderedForWatch() {
+        Lane slow = new Lane("one", Phase.CATCH_UP, 0, -1, 0, 10, 12, 7, 24_000, "too slow", true);
+        assertThat(SyncText.line(at(1, slow))).endsWith("(too slow)");
+        assertThat(pace.state(new SyncProgress(Duration.ofSeconds(2), List.of(slow)), null))
+                .returns(null, CopyState::problem)
+                .returns(24_000L, CopyState::lagMillis);
     }
 
     @Test

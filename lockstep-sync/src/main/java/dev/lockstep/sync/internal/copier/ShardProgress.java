@@ -180,14 +180,18 @@ public final class ShardProgress {
     }
 
     public SyncProgress.Lane now() {
-        return now(0, phase -> "");
+        return now(0, phase -> "", "");
     }
 
     /**
      * @param sourceOffset how far the source's primary has written; 0 if that is not known. It counts only for a live copy.
      * @param otherTrouble what else stalls the copy in a phase; shown unless the copy has reported a trouble itself
+     * @param delay why a copy that is catching up is not live yet; shown unless something stalls it
      */
-    public synchronized SyncProgress.Lane now(long sourceOffset, Function<SyncProgress.Phase, String> otherTrouble) {
+    public synchronized SyncProgress.Lane now(
+            long sourceOffset, Function<SyncProgress.Phase, String> otherTrouble, String delay) {
+        String stalls = trouble.isEmpty() ? otherTrouble.apply(phase) : trouble;
+        boolean isOnlyDelayed = stalls.isEmpty() && phase == SyncProgress.Phase.CATCH_UP && !delay.isEmpty();
         long end = phase == SyncProgress.Phase.LIVE ? Math.max(written, sourceOffset) : written;
         long lag = switch (phase) {
             case CONNECTING, FULL_COPY -> lagMillis;
@@ -203,6 +207,7 @@ public final class ShardProgress {
                 end,
                 units,
                 lag,
-                trouble.isEmpty() ? otherTrouble.apply(phase) : trouble);
+                isOnlyDelayed ? delay : stalls,
+                isOnlyDelayed);
     }
 }

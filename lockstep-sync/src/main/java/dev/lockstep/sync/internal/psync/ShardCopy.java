@@ -140,19 +140,18 @@ final class ShardCopy extends CopyThread {
         boolean isOfOtherHistory = written != null && !written.history().equals(source.history());
         long sourceOffset = written == null || isOfOtherHistory ? 0 : written.offset();
         progress.sourceHasWritten(sourceOffset);
-        return progress.now(sourceOffset, phase -> {
-            String missing = source.whyNothingArrives(phase);
-            String waits = awaiting;
-            if (!waits.isEmpty()) {
-                return missing.isEmpty() ? waits : waits + "; " + missing;
-            }
-            if (missing.isEmpty() && phase == SyncProgress.Phase.CATCH_UP) {
-                return stall;
-            }
-            return missing.isEmpty() && isOfOtherHistory && phase == SyncProgress.Phase.LIVE
-                    ? "the source has begun another history"
-                    : missing;
-        });
+        return progress.now(sourceOffset, phase -> hindrance(phase, isOfOtherHistory), stall);
+    }
+
+    private String hindrance(SyncProgress.Phase phase, boolean isOfOtherHistory) {
+        String missing = source.whyNothingArrives(phase);
+        String waits = awaiting;
+        if (!waits.isEmpty()) {
+            return missing.isEmpty() ? waits : waits + "; " + missing;
+        }
+        return missing.isEmpty() && isOfOtherHistory && phase == SyncProgress.Phase.LIVE
+                ? "the source has begun another history"
+                : missing;
     }
 
     /** Reports why this copy, which has been stopped, is not restarted yet. */

@@ -34,6 +34,19 @@ class ShardProgressTest {
     }));
 
     @Test
+    void aDelayIsShownOnlyWhileTheCopyCatchesUpAndNothingStallsIt() {
+        progress.phase(ShardRecord.Phase.CATCH_UP);
+        assertThat(progress.now(0, phase -> "", "too slow"))
+                .returns("too slow", SyncProgress.Lane::trouble)
+                .returns(false, SyncProgress.Lane::isHindered);
+        assertThat(progress.now(0, phase -> "no stream", "too slow"))
+                .returns("no stream", SyncProgress.Lane::trouble)
+                .returns(true, SyncProgress.Lane::isHindered);
+        progress.phase(ShardRecord.Phase.LIVE);
+        assertThat(progress.now(0, phase -> "", "too slow").trouble()).isEmpty();
+    }
+
+    @Test
     void whatWaitedInTheStreamBeforeAFullCopyIsNoLagAfterIt() {
         progress.stream(900, 900, 1_000, 1);
         nanos += 60_000_000_000L;
@@ -91,7 +104,7 @@ class ShardProgressTest {
         nanos += 60_000_000_000L;
         assertThat(progress.now().lagMillis()).as("while the source is idle").isZero();
         progress.sourceHasWritten(150);
-        assertThat(progress.now(150, phase -> ""))
+        assertThat(progress.now(150, phase -> "", ""))
                 .returns(150L, SyncProgress.Lane::written)
                 .returns(0L, SyncProgress.Lane::lagMillis);
         assertThat(progress.now().written())
