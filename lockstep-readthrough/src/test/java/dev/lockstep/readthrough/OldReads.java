@@ -156,7 +156,7 @@ public abstract class OldReads {
     void aLoadLeavesAFormerPrimaryThatStillTakesWrites() throws Exception {
         DatabasePair pair = pair();
         LocalDeployment redis = redis();
-        // A search ends this many connections however slow the machine is. PrimarySearchTest has larger pools, on its own clock.
+        // A search ends this many connections however slow the machine is. PrimarySearchTest has larger pools.
         TestPool pool = add(new TestPool(url(pair.primary()), 16));
         App reader = app(redis, pool, NEVER_OLDER);
         warm(reader, 1);
