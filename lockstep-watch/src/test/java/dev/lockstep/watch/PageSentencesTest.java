@@ -47,7 +47,7 @@ class PageSentencesTest {
         MADE.addAll(Sentences.passedTo(
                 "RetryLaterException|unanswered|slotsMoving|SlotsMovedException|Trouble|hindered|setback|startOver",
                 sources("sync", ".*")));
-        MADE.addAll(Sentences.passedTo("now", sources("sync", "ShardCopy")));
+        MADE.addAll(Sentences.passedTo("hindrance", sources("sync", "ShardCopy")));
         MADE.addAll(Sentences.passedTo("Comparison", sources("cli", "RepeatedComparison")));
 
         Pattern entry = Pattern.compile("(?m)^(\\+ )?(\\S.*)\\n +(.+)");

@@ -7,6 +7,7 @@ import com.sun.source.tree.CompilationUnitTree;
 import com.sun.source.tree.ExpressionTree;
 import com.sun.source.tree.LiteralTree;
 import com.sun.source.tree.MethodInvocationTree;
+import com.sun.source.tree.MethodTree;
 import com.sun.source.tree.NewClassTree;
 import com.sun.source.tree.Tree;
 import com.sun.source.util.JavacTask;
@@ -45,7 +46,7 @@ final class Sentences extends TreeScanner<Void, Boolean> {
         return new Sentences(Pattern.compile("")).read(files, true);
     }
 
-    /** Only the sentences that are passed to the methods and constructors whose names match. */
+    /** Only the sentences that are passed to the methods and constructors whose names match, or that such a method makes. */
     static Set<String> passedTo(String calls, List<Path> files) throws IOException {
         return new Sentences(Pattern.compile("(?s)(.*\\.)?(" + calls + ")")).read(files, false);
     }
@@ -60,6 +61,12 @@ final class Sentences extends TreeScanner<Void, Boolean> {
             }
         }
         return found;
+    }
+
+    @Override
+    public Void visitMethod(MethodTree method, Boolean shown) {
+        return super.visitMethod(
+                method, shown || calls.matcher(method.getName()).matches());
     }
 
     @Override

@@ -439,6 +439,8 @@ the target did not answer WAIT
     目标端没有响应 WAIT
 the connection to {} was lost: {}
     到 {1} 的连接断开了：{2}
+No answer from {}: {}
+    {1} 没有响应：{2}
 {} has not answered for {} ms
     {1} 已有 {2} 毫秒没有响应
 shard {} of the target has no primary that answers: {}
