@@ -4,13 +4,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.client.Lockstep;
+import dev.lockstep.doctor.Doctor;
+import dev.lockstep.doctor.NotChecked;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.nearcache.NearCache;
 import dev.lockstep.nearcache.NearCacheSpec;
+import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Switchover;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -80,6 +84,29 @@ class RightsIT {
                     return cache.stats().replicaReads() > 0;
                 });
             }
+        }
+    }
+
+    @Test
+    void theRightsThatTheDocumentListsForSentinelsAreEnough() {
+        try (LocalDeployment redis = LocalRedis.sentinel().start()) {
+            for (LocalServer sentinel : redis.sentinels()) {
+                sentinel.command(user("observer", "on"));
+                sentinel.command("SENTINEL", "FLUSHCONFIG");
+            }
+            redis.sentinels().get(0).restart();
+            String uri = redis.uri().replace("#", "?sentinelUsername=observer&sentinelPassword=password#");
+            try (Lockstep cache = Lockstep.connect(uri)) {
+                cache.primary().sync().set("key", "value");
+
+                assertThat(redis.sentinels()).allSatisfy(sentinel -> {
+                    assertThat((String) sentinel.command("CLIENT", "LIST")).contains("user=observer");
+                    assertThat((List<?>) sentinel.command("ACL", "LOG")).isEmpty();
+                });
+            }
+            assertThat(Doctor.examine(Deployment.parse(uri)).notChecked())
+                    .extracting(NotChecked::code)
+                    .containsOnly("sentinel-cannot-vote");
         }
     }
 

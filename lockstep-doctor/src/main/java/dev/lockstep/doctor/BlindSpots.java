@@ -80,6 +80,9 @@ final class BlindSpots {
                             .filter(refusal -> rule.needs().contains(refusal.getKey()))
                             .findFirst()
                             .ifPresent(refusal -> reasons.put(answers.where().name(), refusal.getValue())));
+            facts.tried().failed().stream()
+                    .filter(trial -> trial.code().equals(rule.code()))
+                    .forEach(trial -> reasons.putIfAbsent(trial.where(), trial.why()));
             facts.shards().forEach(shard -> ofReplicas(rule.code(), facts, shard, reasons));
             if (service) {
                 facts.shards().stream()

@@ -2,6 +2,7 @@ package dev.lockstep.doctor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -190,6 +191,22 @@ class DoctorIT {
             server.primary().command(("ACL SETUSER eye " + Doctor.RIGHTS).split(" ", -1));
             assertThat(Doctor.examine(Deployment.parse(uri, Map.of())).notChecked())
                     .isEmpty();
+        }
+    }
+
+    @Test
+    void a_vote_that_may_not_be_tried_is_not_checked() {
+        try (LocalDeployment group = LocalRedis.sentinel().start()) {
+            assumeFalse(Patient.isBefore7(group), "an ACL cannot take one subcommand away");
+            group.sentinels().get(0).command("ACL", "SETUSER", "default", "-sentinel|config");
+            assertThat(Doctor.examine(Deployment.parse(group.uri(), Map.of())).notChecked())
+                    .singleElement()
+                    .satisfies(rule -> {
+                        assertThat(rule.code()).isEqualTo("sentinel-cannot-vote");
+                        assertThat(rule.where())
+                                .endsWith(":" + group.sentinels().get(0).port());
+                        assertThat(rule.why()).contains("sentinel|config");
+                    });
         }
     }
 }

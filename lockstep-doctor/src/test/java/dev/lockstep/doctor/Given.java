@@ -224,7 +224,7 @@ final class Given {
                 sentinels,
                 Electorate.of(sentinels.stream().map(Sentinel::view).toList()),
                 SlotDoubts.of(maps),
-                new TrialResults(Map.of(), open, Map.of(), Set.of(), Set.of(), null),
+                new TrialResults(Map.of(), open, Map.of(), List.of(), Set.of(), Set.of(), null),
                 Map.of(),
                 false);
     }

@@ -85,22 +85,31 @@ public final class Trials implements AutoCloseable {
         return userWithoutVote(connections.sentinel(sentinel), connections.deployment());
     }
 
+    /** As {@link #userWithoutVote}, but throws the error reply of a sentinel that does not say. */
+    public @Nullable String tryVote(NodeAddress sentinel) {
+        return tryVote(connections.sentinel(sentinel), connections.deployment());
+    }
+
     static @Nullable String userWithoutVote(AdminConnection sentinel, Deployment deployment) {
-        // With a star in the place of a candidate's id, the question casts no vote.
-        String question = "SENTINEL IS-MASTER-DOWN-BY-ADDR 127.0.0.1 1 0 *";
         try {
-            String configured = sentinel.askForMap("SENTINEL", "CONFIG", "GET", "sentinel-user")
-                    .getOrDefault("sentinel-user", "");
-            String user = configured.isEmpty() ? "default" : configured;
-            if (!user.equals(Objects.requireNonNullElse(deployment.sentinelUsername(), "default"))) {
-                String answer = sentinel.ask(("ACL DRYRUN " + user + " " + question).split(" ", -1));
-                return answer.equals("OK") ? null : user;
-            }
-            String refusal = sentinel.refusal(question.split(" ", -1));
-            return ErrorCode.of(refusal) == ErrorCode.NOPERM ? user : null;
+            return tryVote(sentinel, deployment);
         } catch (RedisCommandExecutionException notTold) {
             return null;
         }
+    }
+
+    private static @Nullable String tryVote(AdminConnection sentinel, Deployment deployment) {
+        // With a star in the place of a candidate's id, the question casts no vote.
+        String question = "SENTINEL IS-MASTER-DOWN-BY-ADDR 127.0.0.1 1 0 *";
+        String configured =
+                sentinel.askForMap("SENTINEL", "CONFIG", "GET", "sentinel-user").getOrDefault("sentinel-user", "");
+        String user = configured.isEmpty() ? "default" : configured;
+        if (!user.equals(Objects.requireNonNullElse(deployment.sentinelUsername(), "default"))) {
+            String answer = sentinel.ask(("ACL DRYRUN " + user + " " + question).split(" ", -1));
+            return answer.equals("OK") ? null : user;
+        }
+        String refusal = sentinel.refusal(question.split(" ", -1));
+        return ErrorCode.of(refusal) == ErrorCode.NOPERM ? user : null;
     }
 
     @Override
