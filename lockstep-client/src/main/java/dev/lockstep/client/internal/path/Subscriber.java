@@ -74,9 +74,9 @@ public final class Subscriber {
         if (at == null || primary == null || primary.equals(process)) {
             return;
         }
-        // Without a history, an earlier landing fits any primary. Only its run ID can show that it is still the same.
-        boolean right =
-                (fresh || at.standing().info() != null) ? route.primary.admit(at) != null : primary.equals(at.runId());
+        // Of an earlier landing only the run ID still counts. admit() would pass it on to the topology,
+        // which would take a primary that is long dead for a rival of the present one.
+        boolean right = fresh ? route.primary.admit(at) != null : primary.equals(at.runId());
         if (right) {
             process = primary;
             misses = 0;
