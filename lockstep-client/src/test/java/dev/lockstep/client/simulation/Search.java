@@ -34,7 +34,7 @@ final class Search {
     }
 
     /** The lowest seed of the range that breaks such a promise; -1 if there is none. */
-    static long first(long from, long count, Draw draw, Predicate<String> wanted) {
+    private static long first(long from, long count, Draw draw, Predicate<String> wanted) {
         AtomicLong next = new AtomicLong(from);
         AtomicLong end = new AtomicLong(from + count);
         LongStream.range(0, Runtime.getRuntime().availableProcessors())

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -44,13 +45,26 @@ class SimulationTest {
         }
     }
 
+    /** Goes on after a failure, so that one long run names all seeds that fail. */
     @Test
     void theClientKeepsEveryPromiseInEveryHistory() {
-        long failed = Search.first(
-                Long.getLong("lockstep.seed", 1), Long.getLong("lockstep.histories", 2_000), DRAW, broken -> true);
-        if (failed >= 0) {
-            keepsEveryPromise(failed, DRAW);
+        long first = Long.getLong("lockstep.seed", 1);
+        long[] failed = LongStream.range(first, first + Long.getLong("lockstep.histories", 2_000))
+                .parallel()
+                .filter(SimulationTest::fails)
+                .toArray();
+        if (failed.length > 0) {
+            keepsEveryPromise(failed[0], DRAW);
         }
+        assertThat(failed).as("the seeds that failed only once").isEmpty();
+    }
+
+    private static boolean fails(long seed) {
+        String broken = Simulation.run(seed, DRAW);
+        if (broken != null) {
+            System.out.println("Seed " + seed + " fails. " + broken);
+        }
+        return broken != null;
     }
 
     /** Each patch in src/test/mistakes names a seed that shows its mistake. */
