@@ -6,9 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.AppenderBase;
 import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -30,7 +27,6 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.apache.commons.pool2.impl.GenericObjectPoolConfig;
@@ -38,7 +34,6 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
-import org.slf4j.LoggerFactory;
 
 /** A connection means what it means in Lettuce, or says at once that it does not. */
 @Execution(ExecutionMode.SAME_THREAD)
@@ -127,17 +122,8 @@ class ConnectionIT {
 
     @Test
     void replicaofRunsAndTheLogNamesItsServerOnce() {
-        List<String> lines = new CopyOnWriteArrayList<>();
-        AppenderBase<ILoggingEvent> appender = new AppenderBase<>() {
-            @Override
-            protected void append(ILoggingEvent event) {
-                lines.add(event.getFormattedMessage());
-            }
-        };
-        Logger logger = (Logger) LoggerFactory.getLogger(ShardRoute.class);
-        appender.start();
-        logger.addAppender(appender);
-        try (LocalDeployment retired = LocalRedis.standalone().start();
+        try (LogLines log = new LogLines(ShardRoute.class.getName());
+                LocalDeployment retired = LocalRedis.standalone().start();
                 LocalDeployment successor = LocalRedis.standalone().start();
                 Lockstep client = Lockstep.connect(retired.uri())) {
             // It has no replica, so a call that waited for one would fail.
@@ -152,13 +138,11 @@ class ConnectionIT {
 
             LocalServer server = retired.dataNodes().get(0);
             assertThat(server.command("INFO", "replication")).asString().contains("role:slave");
-            assertThat(lines)
+            assertThat(log.lines)
                     .filteredOn(line -> line.contains(" reached " + server.host() + ":" + server.port() + ","))
                     .singleElement()
                     .asString()
                     .startsWith("REPLICAOF");
-        } finally {
-            logger.detachAppender(appender);
         }
     }
 

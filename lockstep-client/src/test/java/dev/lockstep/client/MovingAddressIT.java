@@ -285,6 +285,22 @@ class MovingAddressIT {
     }
 
     @Test
+    void theDeadServerOfASubscriberIsNoRivalOfTheRestartedPrimary() {
+        LocalEndpoint endpoint = service.endpoint(EndpointKind.PLAIN, service.first);
+        LogLines log = service.closing(new LogLines("dev.lockstep.topology"));
+        Lockstep cache = service.connect(endpoint);
+        cache.pubSub().sync().subscribe("news");
+
+        service.replicas.forEach(LocalServer::kill);
+        service.first.kill();
+        service.first.restartEmpty();
+
+        await("the subscriber")
+                .until(() -> service.first.command("PUBLISH", "news", "1").equals(1L));
+        assertThat(log.lines).noneMatch(line -> line.contains(":" + endpoint.port() + " leads to two primaries"));
+    }
+
+    @Test
     void aRestartedPrimaryThatReplicasFollowIsTakenBehindAnAddressThatSpreads() {
         LocalEndpoint endpoint = service.endpoint(EndpointKind.ELASTICACHE, service.first, service.replicas.get(0));
         Lockstep cache = service.connect(endpoint);

@@ -109,6 +109,12 @@ class SimulationTest {
         keepsEveryPromise(9941, Draw.of(16, "no-cluster,endpoint"));
     }
 
+    /** The primary restarts empty and is then replaced, while the subscriber still remembers its first process. */
+    @Test
+    void theFormerServerOfASubscriberDoesNotLeadBackToAReplacedPrimary() {
+        keepsEveryPromise(73478, Draw.of(16, ""));
+    }
+
     /** The later call is on the wire before the client can have read the ASK. */
     @Test
     void aCallMayOvertakeOneThatGotAskIfTheSlotReturnsMeanwhile() {
