@@ -34,6 +34,7 @@ final class BlindSpots {
             "settings-differ",
             "releases-differ",
             "replica-writable",
+            "replica-drops-keys",
             "clocks-apart",
             "one-host");
 

@@ -11,6 +11,7 @@ import dev.lockstep.topology.Role;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /** Whether a replica can take over. */
 final class FailoverRules {
@@ -20,6 +21,7 @@ final class FailoverRules {
             Rule.now("foreign-replica", Set.of(), FailoverRules::foreignReplica),
             Rule.of("nobody-may-take-over", Set.of(INFO, SETTINGS), FailoverRules::nobodyMayTakeOver),
             Rule.of("replica-writable", Set.of(INFO, SETTINGS), FailoverRules::replicaWritable),
+            Rule.of("replica-drops-keys", Set.of(INFO, SETTINGS), FailoverRules::replicaDropsKeys),
             Rule.of("renamed-commands", Set.of(COMMANDS), FailoverRules::renamedCommands),
             Rule.of("one-host", Set.of(), FailoverRules::oneHost));
 
@@ -126,15 +128,36 @@ final class FailoverRules {
     }
 
     private static void replicaWritable(ObservedFacts facts, Notes notes) {
-        facts.servers()
-                .filter(server ->
-                        server.info().is("role", "slave") && server.settings().is("replica-read-only", "no"))
+        replicasWith(facts, "replica-read-only", "no")
                 .forEach(replica -> notes.warn(
                         replica.where(),
                         "replica " + replica.where() + " takes writes: replica-read-only is no",
                         "A client that writes to it by mistake gets OK. No other server has that write,"
                                 + " and the next full copy removes it",
                         replica.set("replica-read-only", "yes")));
+    }
+
+    private static void replicaDropsKeys(ObservedFacts facts, Notes notes) {
+        String why = "Its offset does not show that. Reads from it miss those keys, and they are lost if it takes over";
+        replicasWith(facts, "replica-ignore-maxmemory", "no")
+                .forEach(replica -> notes.warn(
+                        replica.where(),
+                        "replica " + replica.where() + " may evict keys by itself: replica-ignore-maxmemory is no",
+                        why,
+                        replica.set("replica-ignore-maxmemory", "yes")));
+        replicasWith(facts, "repl-diskless-load", "flush-before-load")
+                .forEach(replica -> notes.warn(
+                        replica.where(),
+                        "replica " + replica.where()
+                                + " loses its keys if a full copy breaks off: repl-diskless-load is flush-before-load",
+                        why,
+                        replica.set("repl-diskless-load", "disabled")));
+    }
+
+    private static Stream<Server> replicasWith(ObservedFacts facts, String setting, String value) {
+        return facts.servers()
+                .filter(server ->
+                        server.info().is("role", "slave") && server.settings().is(setting, value));
     }
 
     private static void renamedCommands(ObservedFacts facts, Notes notes) {

@@ -71,6 +71,7 @@ class DoctorIT {
             for (LocalServer replica : group.replicas()) {
                 set(replica, "replica-priority", "0");
                 set(replica, "replica-read-only", "no");
+                set(replica, "replica-ignore-maxmemory", "no");
             }
             set(group.replicas().get(0), "masterauth", "s3cret");
 
@@ -83,6 +84,7 @@ class DoctorIT {
                             "replication-timeout-short",
                             "nobody-may-take-over",
                             "replica-writable",
+                            "replica-drops-keys",
                             "passwords-differ",
                             "memory-differs",
                             "settings-differ",

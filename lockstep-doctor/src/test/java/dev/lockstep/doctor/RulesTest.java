@@ -34,6 +34,15 @@ class RulesTest {
     }
 
     @Test
+    void a_replica_that_flushes_before_a_full_copy_may_drop_keys() {
+        Given given = Given.group()
+                .primary(info(), settings())
+                .replica(info(), settings("repl-diskless-load", "flush-before-load"));
+        assertThat(given.findings()).containsExactly("WARN replica-drops-keys");
+        assertThat(given.cure("replica-drops-keys")).contains("repl-diskless-load disabled");
+    }
+
+    @Test
     void what_a_death_would_cost_is_always_told() {
         ObservedFacts facts = group(info(), settings()).facts();
         assertThat(Rule.findings(Rule.all(), facts))

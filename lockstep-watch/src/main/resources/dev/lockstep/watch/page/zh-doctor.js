@@ -77,6 +77,10 @@ A client that writes to it by mistake gets OK
     客户端误写到它上面也会得到 OK
 No other server has that write, and the next full copy removes it
     其他服务器没有这条写入，下次全量同步会清除它
+Its offset does not show that
+    它的偏移量反映不出这一点
+Reads from it miss those keys, and they are lost if it takes over
+    从它读取会缺少这些键；如果由它接管，这些键就丢失了
 Sentinels use it in a failover, which fails unless each of them was told the other name
     哨兵在故障转移时要用到它；除非每个哨兵都知道新名字，否则故障转移会失败
 For each sentinel: sentinel rename-command GROUP COMMAND OTHER_NAME in its file; or take rename-command out of the server's and use ACL rules
@@ -427,6 +431,10 @@ no replica of {} may take over: each has {}
     {1} 的所有副本都被禁止接管：它们都设置了 {2}
 replica {} takes writes: replica-read-only is no
     副本 {1} 可以写入：replica-read-only 为 no
+replica {} may evict keys by itself: replica-ignore-maxmemory is no
+    副本 {1} 可能自行淘汰键：replica-ignore-maxmemory 为 no
+replica {} loses its keys if a full copy breaks off: repl-diskless-load is flush-before-load
+    全量同步一旦中断，副本 {1} 就会丢失所有键：repl-diskless-load 为 flush-before-load
 {} does not know {} by name
     {1} 不认识命令名 {2}
 all servers of {} are on one machine, {}
