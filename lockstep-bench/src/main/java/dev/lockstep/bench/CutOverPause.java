@@ -28,6 +28,7 @@ public final class CutOverPause {
             new Options.Spec("--every", "of so many rounds, one also has a cut-over that compares in the pause", 5, 1),
             new Options.Spec("--keys", "the least number of keys", 6_000, 1),
             new Options.Spec("--sizes", "how many numbers of keys, each ten times the one before", 3, 1),
+            new Options.Spec("--shards", "of the target; 0 for a single server", 0, 0),
             new Options.Spec("--rate", "writes per second", 2_000, 1));
 
     private static final int TYPES_WRITTEN = 6;
@@ -50,9 +51,8 @@ public final class CutOverPause {
 
     static void run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         Options options = Options.parse(CutOverPause.class, OPTIONS, arguments);
-        Servers servers = new Servers(0, 0);
-        try (LocalDeployment source = servers.start();
-                LocalDeployment target = servers.start()) {
+        try (LocalDeployment source = new Servers(0, 0).start();
+                LocalDeployment target = new Servers(options.number("--shards"), 0).start()) {
             source.primary().command("CONFIG", "SET", "repl-diskless-sync-delay", "0");
             out.printf(Locale.ROOT, "%s; %,d writes per second.%n%n", source.serverVersion(), options.number("--rate"));
             out.println(
@@ -99,7 +99,7 @@ public final class CutOverPause {
 
     /** Copies everything to the emptied target, and cuts over. */
     private double pauseMillis(boolean brief, int written) throws InterruptedException, IOException {
-        target.primary().command("FLUSHALL");
+        target.flushAll();
         Deployment from = Servers.deployment(source).build();
         Deployment to = Servers.deployment(target).build();
         Path spool = Files.createTempDirectory("lockstep-bench");

@@ -18,7 +18,7 @@ class CutOverPauseIT {
 
         CutOverPause.run(
                 new PrintStream(text, true, StandardCharsets.UTF_8),
-                "--rounds 1 --keys 600 --sizes 1 --rate 200".split(" ", -1));
+                "--rounds 1 --keys 600 --sizes 1 --rate 200 --shards 3".split(" ", -1));
 
         assertThat(text.toString(StandardCharsets.UTF_8)).containsPattern("\\| 600 \\| 1 \\| \\*\\*[0-9,]+\\*\\* \\|");
     }
