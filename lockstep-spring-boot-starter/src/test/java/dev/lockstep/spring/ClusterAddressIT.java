@@ -8,6 +8,8 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalEndpoint;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import io.lettuce.core.RedisCredentials;
+import io.lettuce.core.RedisCredentialsProvider;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -15,9 +17,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.autoconfigure.data.redis.LettuceClientConfigurationBuilderCustomizer;
 import org.springframework.context.ApplicationContext;
+import org.springframework.data.redis.connection.RedisConfiguration;
 import org.springframework.data.redis.connection.RedisConnection;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.connection.lettuce.RedisCredentialsProviderFactory;
 import org.springframework.data.redis.core.ReactiveStringRedisTemplate;
 import org.springframework.data.redis.core.RedisCallback;
 
@@ -100,6 +105,28 @@ class ClusterAddressIT {
                                                 .clusterGetNodeForSlot(0)))
                                 .isEqualTo("PONG");
                     });
+        }
+    }
+
+    /** A union across slots goes over Spring's own connection. */
+    @ParameterizedTest
+    @ValueSource(strings = {"spring.data.redis.host=%s", "spring.data.redis.cluster.nodes=%s:%d"})
+    void aProviderOfCredentialsServesAllConnections(String property) {
+        RedisCredentialsProviderFactory tokens = new RedisCredentialsProviderFactory() {
+            @Override
+            public RedisCredentialsProvider createCredentialsProvider(RedisConfiguration configuration) {
+                return RedisCredentialsProvider.from(() -> RedisCredentials.just(null, "t0ken"));
+            }
+        };
+        try (LocalDeployment servers =
+                LocalRedis.cluster().shards(3).replicas(0).password("t0ken").start()) {
+            LocalServer node = servers.primaries().get(0);
+            Storefront.listeningAt(node.port())
+                    .withPropertyValues(property.formatted(node.host(), node.port()))
+                    .withBean(
+                            LettuceClientConfigurationBuilderCustomizer.class,
+                            () -> lettuce -> lettuce.redisCredentialsProviderFactory(tokens))
+                    .run(ClusterAddressIT::works);
         }
     }
 
