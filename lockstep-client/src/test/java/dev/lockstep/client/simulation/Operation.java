@@ -49,6 +49,9 @@ final class Operation {
     /** A bit for each server that has answered it with MOVED or ASK. */
     int movedBy;
 
+    /** The connections on which a replica has refused it. */
+    final List<Socket> readOnlyOn = new ArrayList<>();
+
     boolean hit;
 
     /** The last reply to it that has reached the client while the call was open. */

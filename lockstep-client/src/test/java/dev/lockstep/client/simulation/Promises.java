@@ -112,8 +112,14 @@ final class Promises {
         } else if (older.caller == newer.caller && older.sight == newer.sight && isShared(older) && isShared(newer)) {
             boolean bothRepeated =
                     !newer.succeeded() && older.executions.stream().anyMatch(overtaking::follows);
-            boolean refusedFirst = older.metOutage || (older.movedBy & (1 << overtaking.server.number)) != 0;
-            require(bothRepeated || refusedFirst, 11, () -> older + " has run after the later " + newer);
+            boolean refusedFirst = older.metOutage
+                    || older.readOnlyOn.contains(overtaking.socket)
+                    || (older.movedBy & (1 << overtaking.server.number)) != 0;
+            boolean stayedInNetwork = promotedAgain && late.server != overtaking.server && sentAt <= overtaking.at;
+            require(
+                    bothRepeated || refusedFirst || stayedInNetwork,
+                    11,
+                    () -> older + " has run after the later " + newer);
         }
     }
 
@@ -302,7 +308,7 @@ final class Promises {
                 require(
                         required.lost
                                 || client.mayHaveUsedOldPrimary(
-                                        call.hit && !servers.showHistory()
+                                        call.kind == Operation.Kind.NEAR_GET && !servers.showHistory()
                                                 ? call.calledAt - Caller.BOUND.toNanos()
                                                 : call.calledAt),
                         required.operation != null && required.operation.sight == call.sight ? 1 : 2,

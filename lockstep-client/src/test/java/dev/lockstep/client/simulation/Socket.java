@@ -284,6 +284,9 @@ final class Socket implements Connection {
             if (request.operation != null && request.reply instanceof Commands.Error error) {
                 request.operation.metOutage |= server.clusterDown || proxy != null;
                 request.operation.movedBy |= error.text().matches("(MOVED|ASK) .*") ? 1 << server.number : 0;
+                if (error.text().startsWith("READONLY")) {
+                    request.operation.readOnlyOn.add(this);
+                }
             }
             request.ranOn = server;
             request.runId = server.runId;
