@@ -8,7 +8,7 @@ import java.time.Duration;
  *
  * @param shard the shard's name, such as {@code mymaster}
  * @param from the former primary
- * @param to the new primary; the same address if the server was restarted in place, or the address has moved to another
+ * @param to the new primary; the same address if the server was restarted or promoted again, or the address has moved to another
  * @param outage how long Lockstep held the shard's calls
  */
 public record Failover(String shard, NodeAddress from, NodeAddress to, Duration outage) {}

@@ -65,7 +65,7 @@ final class Listeners implements Events {
                 "Shard {}: {}; calls were held for {}",
                 failover.shard(),
                 failover.to().equals(failover.from())
-                        ? "another server process is the primary at " + failover.to()
+                        ? "there is a new primary at " + failover.to()
                         : "primary " + failover.to() + " replaces " + failover.from(),
                 Durations.text(failover.outage().toNanos()));
         report(listener -> listener.onFailover(failover));

@@ -284,6 +284,30 @@ class MovingAddressIT {
         }
     }
 
+    @ParameterizedTest(name = "The connections stay: {0}")
+    @ValueSource(booleans = {false, true})
+    @Tag("long")
+    void aPrimaryThatWasDemotedAndPromotedAgainCountsAsAnotherOne(boolean connectionsStay) {
+        LocalEndpoint endpoint = service.endpoint(EndpointKind.ELASTICACHE, service.first);
+        Lockstep cache = service.connect(endpoint);
+        var own = service.closing(cache.exclusive());
+        LocalServer next = service.promote();
+        own.sync().set("key", "lost");
+
+        Service.follow(service.first, next);
+        await().atMost(Duration.ofSeconds(60))
+                .ignoreExceptions()
+                .until(() -> service.first.command("GET", "key") == null);
+        service.first.command("REPLICAOF", "NO", "ONE");
+        if (!connectionsStay) {
+            endpoint.cutConnections();
+        }
+
+        await().atMost(Duration.ofSeconds(60)).until(() -> cache.stats().failovers() == 1);
+        assertThatThrownBy(() -> own.sync().get("key")).isInstanceOf(NotSentException.class);
+        assertThat(cache.primary().sync().incr("afterwards")).isEqualTo(1);
+    }
+
     @Test
     void theDeadServerOfASubscriberIsNoRivalOfTheRestartedPrimary() {
         LocalEndpoint endpoint = service.endpoint(EndpointKind.PLAIN, service.first);

@@ -310,7 +310,8 @@ final class Client {
                 return;
             }
             // The address does not say which server that is.
-            reportedRunId = lockstep.routes().all().get(0).primary.process();
+            // One that was promoted again has a number after its run ID.
+            reportedRunId = lockstep.routes().all().get(0).primary.process().replaceFirst("-.*", "");
             reported[0] = servers.all.stream()
                     .filter(server -> server.runId.equals(reportedRunId))
                     .map(Server::term)

@@ -27,6 +27,10 @@ class SimulationTest {
     private static final Draw DRAW = Draw.of(
             Integer.getInteger("lockstep.fault-kinds", Faults.KINDS.size()), System.getProperty("lockstep.focus", ""));
 
+    private static final Draw THERE_AND_BACK = Draw.of(
+            16,
+            "no-cluster,no-alone,no-endpoint,no-two-replicas,by-hand,second-fault,slow-replicas,switchover,cut-off,listener");
+
     @BeforeAll
     static void silence() {
         Search.log(Level.ERROR);
@@ -119,6 +123,36 @@ class SimulationTest {
     @Test
     void aCallMayOvertakeOneThatGotAskIfTheSlotReturnsMeanwhile() {
         keepsEveryPromise(26907, Draw.of(16, ""));
+    }
+
+    /** Two failovers pass between two connections to one process, and its full resynchronisation drops the last writes. */
+    @Test
+    void aPrimaryThatWasPromotedAgainMayHaveLostWhatItExecuted() {
+        keepsEveryPromise(898996, Draw.of(16, ""));
+    }
+
+    /** The same between a durable write and its INFO, on a connection that stays open. */
+    @Test
+    void aPrimaryThatWasPromotedAgainConfirmsNoEarlierWrite() {
+        keepsEveryPromise(608, THERE_AND_BACK);
+    }
+
+    /** Both calls are on the wire before the client can have read the READONLY. */
+    @Test
+    void aCallMayOvertakeOneThatItsServerRefusedJustBeforeItsPromotion() {
+        keepsEveryPromise(9897, THERE_AND_BACK);
+    }
+
+    /** The client cannot reach the server, and so cannot end the connection. */
+    @Test
+    void aWriteThatStaysInTheNetworkMayRunWhenItsServerIsPromotedAgain() {
+        keepsEveryPromise(762255, Draw.of(16, ""));
+    }
+
+    /** Without a history, the client cannot tell that the other read has found a former primary. */
+    @Test
+    void aNearCacheMayAnswerWithWhatAnEarlierReadIsJustBringing() {
+        keepsEveryPromise(727255, Draw.of(16, ""));
     }
 
     @Test

@@ -6,7 +6,6 @@ import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
-import dev.lockstep.topology.Role;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
@@ -16,10 +15,11 @@ import org.jspecify.annotations.Nullable;
 final class LastPrimary {
 
     private @Nullable String process;
+    private @Nullable String runId;
     private @Nullable NodeAddress address;
     private @Nullable ReplicationInfo info;
     private @Nullable Position end;
-    private int nameless;
+    private int names;
     private final List<PrimaryTraffic> ended = new ArrayList<>();
     private final List<Mark> executed = new ArrayList<>();
     private final List<Mark> awaited = new ArrayList<>();
@@ -29,15 +29,21 @@ final class LastPrimary {
         return other.equals(process);
     }
 
-    /** The name of the primary that a new link has found. Without a run ID and a history, each link may have found another one. */
+    /**
+     * The name of the primary that a new link has found. Without a run ID and a history, each link may have found another one. A
+     * process that was demoted and promoted again gets a new name, since it may have other data now.
+     */
     synchronized String processOf(Landing landing) {
-        String runId = landing.runId();
-        if (runId != null) {
-            return runId;
+        String found = landing.runId();
+        if (found != null && found.equals(runId) && process != null) {
+            return wasDemoted(landing.standing().info()) ? found + "-" + ++names : process;
+        }
+        if (found != null) {
+            return found;
         }
         boolean same = info != null
                 && info.position().history().equals(landing.standing().history());
-        return same && process != null ? process : "nameless-" + ++nameless;
+        return same && process != null ? process : "nameless-" + ++names;
     }
 
     /** Remembers the mark of a command that the last primary executed on another connection while the lane had no link. */
@@ -69,9 +75,14 @@ final class LastPrimary {
     synchronized void askedAgain(Landing asked, BooleanSupplier late) {
         ReplicationInfo before = info;
         ReplicationInfo now = asked.standing().info();
-        if (!late.getAsBoolean() && process != null && process.equals(asked.runId()) && before != null && now != null) {
-            end = now.role() == Role.PRIMARY ? now.position() : PrimaryTraffic.end(before.position(), now);
+        if (!late.getAsBoolean() && runId != null && runId.equals(asked.runId()) && before != null && now != null) {
+            end = wasDemoted(now) ? PrimaryTraffic.end(before.position(), now) : now.position();
         }
+    }
+
+    /** Takes a later report of the last primary's process; see {@link PrimaryTraffic#wasDemoted}. */
+    synchronized boolean wasDemoted(@Nullable ReplicationInfo later) {
+        return info != null && later != null && PrimaryTraffic.wasDemoted(info.position(), later);
     }
 
     /** Remembers the primary's latest report, and returns the one before. */
@@ -97,6 +108,7 @@ final class LastPrimary {
         executed.clear();
         awaited.clear();
         process = next.identity.process();
+        runId = next.identity.runId();
         address = next.address;
         info = next.greeting;
         return change;

@@ -328,6 +328,9 @@ public final class PrimaryLane {
         target = node.address();
         failures = 0;
         on(other ? Event.OTHER_PRIMARY : Event.SAME_PRIMARY);
+        if (last.wasDemoted(node.info())) {
+            sample(); // or an idle link would learn that with its next write, which would then be in doubt
+        }
     }
 
     /** A proxy has no server for the call. The lane holds all calls for a moment, so that they keep their order. */
@@ -377,14 +380,14 @@ public final class PrimaryLane {
     }
 
     /** The link's server has answered an {@code INFO replication}. */
-    void reported(NodeLink from, ReplicationInfo info, long askedAt) {
+    void reported(NodeLink from, ReplicationInfo info, boolean showsDemotion, long askedAt) {
         shard.heard(from.address, info, Role.PRIMARY);
         ReplicationInfo previous;
         synchronized (this) {
             if (from != link) {
                 return;
             }
-            if (info.role() != Role.PRIMARY) {
+            if (showsDemotion) {
                 // It may have answered the last reads as a replica, with writes of the next primary that no mark
                 // covers.
                 shard.history.requireOfReplicas(last.awaitNext(betweenLinks()));

@@ -326,10 +326,11 @@ final class PrimaryTraffic implements NodeLink.Traffic, Attempt.Own {
             if (info == null) {
                 logRefusal(attempt);
             } else {
-                demoted |= info.role() != Role.PRIMARY;
+                boolean showsDemotion = wasDemoted(lastPosition, info);
+                demoted |= showsDemotion;
                 position = demoted ? end(lastPosition, info) : info.position();
                 lastPosition = demoted ? lastPosition : position;
-                lane.reported(attempt.link, info, attempt.sentAt);
+                lane.reported(attempt.link, info, showsDemotion, attempt.sentAt);
             }
         } finally {
             if (open != null) {
@@ -355,6 +356,21 @@ final class PrimaryTraffic implements NodeLink.Traffic, Attempt.Own {
                 ? new Position(last.history(), info.parentCut())
                 : info.position();
         return end.history().equals(last.history()) && end.offset() > 0 && end.offset() >= last.offset() ? end : null;
+    }
+
+    /**
+     * Whether a node is a replica now, or has followed another primary and was then promoted again. A full resynchronisation may
+     * have replaced what it had executed, so its present position does not cover that.
+     *
+     * @param last the node's last position as a primary
+     */
+    static boolean wasDemoted(@Nullable Position last, ReplicationInfo info) {
+        String parent = info.parentHistory();
+        return info.role() != Role.PRIMARY
+                || (last != null
+                        && parent != null
+                        && !last.history().equals(parent)
+                        && !last.history().equals(info.position().history()));
     }
 
     private void logRefusal(Attempt attempt) {
