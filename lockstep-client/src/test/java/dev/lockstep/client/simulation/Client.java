@@ -311,7 +311,7 @@ final class Client {
             }
             // The address does not say which server that is.
             // One that was promoted again has a number after its run ID.
-            reportedRunId = lockstep.routes().all().get(0).primary.process().replaceFirst("-.*", "");
+            reportedRunId = lockstep.routes().all().get(0).primary.process().replaceFirst("#.*", "");
             reported[0] = servers.all.stream()
                     .filter(server -> server.runId.equals(reportedRunId))
                     .map(Server::term)

@@ -308,7 +308,7 @@ final class Promises {
                 require(
                         required.lost
                                 || client.mayHaveUsedOldPrimary(
-                                        call.kind == Operation.Kind.NEAR_GET && !servers.showHistory()
+                                        (call.hit || hasWaitedForAnotherRead(call)) && !servers.showHistory()
                                                 ? call.calledAt - Caller.BOUND.toNanos()
                                                 : call.calledAt),
                         required.operation != null && required.operation.sight == call.sight ? 1 : 2,
@@ -327,6 +327,17 @@ final class Promises {
         if (value != null && versions.stream().allMatch(version -> version.follows(versions.get(0)))) {
             call.sight.seen.add(new Sight.Seen(versions.get(0), call.calledAt, false));
         }
+    }
+
+    /** A near cache then answers with what that read has brought, as with a hit. */
+    private static boolean hasWaitedForAnotherRead(Operation call) {
+        return call.kind == Operation.Kind.NEAR_GET
+                && call.caller.client.operations.stream()
+                        .anyMatch(other -> other.kind == call.kind
+                                && other.caller == call.caller
+                                && other.keys.equals(call.keys)
+                                && other.number < call.number
+                                && other.endedAt >= call.calledAt);
     }
 
     /** Whether the exception of {@code OnRollback.FAIL} may have gone to one part of an MGET, whose other part waits or has failed. */

@@ -19,6 +19,16 @@ public record Landing(NodeAddress address, @Nullable String runId, Standing stan
         return new Landing(address, runId == null || runId.isEmpty() ? null : runId, Standing.of(replication));
     }
 
+    /** A further {@link LinkIdentity#process} for this server, which must have a run ID. */
+    public String newName(int number) {
+        return runId + "#" + number;
+    }
+
+    /** Whether that {@link LinkIdentity#process} is this server's run ID, or one of its {@linkplain #newName new names}. */
+    public boolean isNamed(String process) {
+        return runId != null && (process.equals(runId) || process.startsWith(runId + "#"));
+    }
+
     public boolean isPrimary() {
         return standing.role() == Role.PRIMARY;
     }

@@ -9,6 +9,7 @@ import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.CommandType;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
@@ -43,7 +44,7 @@ final class SettingsCheck {
 
     /** Asks the link's process, unless the client has asked it before. */
     void ask(NodeLink link) {
-        if (asked.add(link.identity.process())) {
+        if (asked.add(Objects.requireNonNullElse(link.identity.runId(), link.identity.process()))) {
             RULES.forEach(rule -> link.send(question(rule), attempt -> judge(rule, attempt)));
         }
     }

@@ -76,7 +76,7 @@ public final class Subscriber {
         }
         // Of an earlier landing only the run ID still counts. admit() would pass it on to the topology,
         // which would take a primary that is long dead for a rival of the present one.
-        boolean right = fresh ? route.primary.admit(at) != null : primary.equals(at.runId());
+        boolean right = fresh ? route.primary.admit(at) != null : at.isNamed(primary);
         if (right) {
             process = primary;
             misses = 0;

@@ -15,7 +15,6 @@ import org.jspecify.annotations.Nullable;
 final class LastPrimary {
 
     private @Nullable String process;
-    private @Nullable String runId;
     private @Nullable NodeAddress address;
     private @Nullable ReplicationInfo info;
     private @Nullable Position end;
@@ -34,12 +33,12 @@ final class LastPrimary {
      * process that was demoted and promoted again gets a new name, since it may have other data now.
      */
     synchronized String processOf(Landing landing) {
-        String found = landing.runId();
-        if (found != null && found.equals(runId) && process != null) {
-            return wasDemoted(landing.standing().info()) ? found + "-" + ++names : process;
+        if (process != null && landing.isNamed(process)) {
+            return wasDemoted(landing.standing().info()) ? landing.newName(++names) : process;
         }
-        if (found != null) {
-            return found;
+        String runId = landing.runId();
+        if (runId != null) {
+            return runId;
         }
         boolean same = info != null
                 && info.position().history().equals(landing.standing().history());
@@ -75,7 +74,7 @@ final class LastPrimary {
     synchronized void askedAgain(Landing asked, BooleanSupplier late) {
         ReplicationInfo before = info;
         ReplicationInfo now = asked.standing().info();
-        if (!late.getAsBoolean() && runId != null && runId.equals(asked.runId()) && before != null && now != null) {
+        if (!late.getAsBoolean() && process != null && asked.isNamed(process) && before != null && now != null) {
             end = wasDemoted(now) ? PrimaryTraffic.end(before.position(), now) : now.position();
         }
     }
@@ -108,7 +107,6 @@ final class LastPrimary {
         executed.clear();
         awaited.clear();
         process = next.identity.process();
-        runId = next.identity.runId();
         address = next.address;
         info = next.greeting;
         return change;
