@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** A standby keeps its data when its source comes back without. */
 class StandbyIT {
@@ -127,6 +128,28 @@ class StandbyIT {
             Copies.inStep(settings, BOUND).close();
             assertThat(Copies.fullCopies(source.primaries())).isEqualTo("sync_full:2");
             SyncIT.assertEqual(source, target);
+        }
+    }
+
+    @Tag("long")
+    @ParameterizedTest
+    @EnumSource(names = {"PSYNC", "KEY_BY_KEY"})
+    void aProcessThatHasLostItsKeysAsAReplicaDoesNotEmptyTheStandby(Way way) throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment other = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            SyncSettings settings = Copies.slow(source, target, spool).way(way);
+            LocalServer server = source.primary();
+            Copies.fill(source, "order:", 100, 1);
+            Copies.inStep(settings, BOUND).close();
+            other.primary().command("SET", "heartbeat", "1");
+            server.command(
+                    "REPLICAOF", other.primary().host(), "" + other.primary().port());
+            await().atMost(BOUND).ignoreExceptions().until(() -> server.command("GET", "heartbeat") != null);
+            server.command("REPLICAOF", "NO", "ONE");
+
+            isRefused(settings, "100 of the 100 keys");
+            assertThat(Copies.count(target, "order:")).isEqualTo(100);
         }
     }
 

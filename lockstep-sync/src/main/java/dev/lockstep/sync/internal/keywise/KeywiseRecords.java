@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.LossGuard;
 import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.outlet.SourceProcess;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.server.Reply;
@@ -35,7 +36,7 @@ final class KeywiseRecords {
     private final ShardRecord own;
 
     /** By the numbers of the shards. Written before the workers start. */
-    private final Map<Integer, String> runIds = new TreeMap<>();
+    private final Map<Integer, SourceProcess> processes = new TreeMap<>();
 
     KeywiseRecords(CopyContext context, Deployment source) {
         this.context = context;
@@ -71,11 +72,11 @@ final class KeywiseRecords {
             String history = infos.get(i).info().field("master_replid");
             store.write(record(
                     numberOfPrimary(i), ShardRecord.Phase.DIVERGED, Objects.requireNonNullElse(history, NO_HISTORY)));
-            runIds.put(numberOfPrimary(i), primaries.all().get(i).runId());
+            processes.put(numberOfPrimary(i), primaries.all().get(i).process());
         }
         for (ShardRecord former : store.storedRecord().shards()) {
             int number = former.shardNumber();
-            if (member.owns(number) && number != number() && !runIds.containsKey(number)) {
+            if (member.owns(number) && number != number() && !processes.containsKey(number)) {
                 store.forget(number);
             }
         }
@@ -89,6 +90,6 @@ final class KeywiseRecords {
         TargetStore store = new TargetStore(target);
         store.watch(own);
         store.write(own.in(ShardRecord.Phase.LIVE));
-        new LossGuard(context, store, number()).arm(source, runIds);
+        new LossGuard(context, store, number()).arm(source, processes);
     }
 }

@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
 import dev.lockstep.sync.internal.outlet.LossGuard;
+import dev.lockstep.sync.internal.outlet.SourceProcess;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
@@ -55,40 +56,40 @@ final class SourceKeyChecks {
      * @throws SourceLostDataException if the source has lost its data
      */
     boolean check() throws RetryLaterException, InterruptedException {
-        Set<String> runIdsWhenLive = runIdsWhenLive();
-        boolean guarded = !runIdsWhenLive.isEmpty() || guard.hasFoundLoss();
+        Set<SourceProcess> whenLive = primariesWhenLive();
+        boolean guarded = !whenLive.isEmpty() || guard.hasFoundLoss();
         if (guarded && guard.forgetLossIfAccepted()) {
             return true;
         }
         for (Primary primary : source.all()) {
-            if (primary.runId().isEmpty() || !runIdsWhenLive.contains(primary.runId())) {
+            if (whenLive.stream().noneMatch(primary.process()::continues)) {
                 if (guarded) {
                     // A member may forget only a loss that is noted under its own number.
                     int number = context.options().member.isOnly()
                             ? records.numberOfPrimary(source.all().indexOf(primary))
                             : records.number();
-                    guard.check(number, "as another process", suspect(primary));
+                    guard.check(number, "after a restart or a failover", suspect(primary));
                 }
                 checkHasKeys(primary);
             }
         }
-        return !runIdsWhenLive.isEmpty();
+        return !whenLive.isEmpty();
     }
 
-    /** The run ids of the primaries when the copy was last live. */
-    private Set<String> runIdsWhenLive() throws RetryLaterException, InterruptedException {
+    /** The primaries when the copy was last live. */
+    private Set<SourceProcess> primariesWhenLive() throws RetryLaterException, InterruptedException {
         Set<Integer> shardNumbers = new HashSet<>();
         store.storedRecord().shards().forEach(record -> shardNumbers.add(record.shardNumber()));
         shardNumbers.removeIf(number -> !context.options().member.owns(number));
         IntStream.range(0, source.all().size()).map(records::numberOfPrimary).forEach(shardNumbers::add);
-        Set<String> runIds = new HashSet<>();
+        Set<SourceProcess> primaries = new HashSet<>();
         for (int shardNumber : shardNumbers) {
-            String runId = guard.runIdWhenLive(shardNumber);
-            if (runId != null) {
-                runIds.add(runId);
+            SourceProcess primary = guard.primaryWhenLive(shardNumber);
+            if (primary != null) {
+                primaries.add(primary);
             }
         }
-        return runIds;
+        return primaries;
     }
 
     private LossGuard.Suspect suspect(Primary primary) {

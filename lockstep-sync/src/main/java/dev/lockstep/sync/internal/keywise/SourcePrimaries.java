@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.keywise;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.outlet.SourceProcess;
 import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.server.NoTouch;
 import dev.lockstep.sync.internal.server.Reply;
@@ -45,10 +46,9 @@ final class SourcePrimaries implements AutoCloseable {
     private static final CommandWords ROLE_AND_RUN_ID = CommandWords.of("INFO");
     private static final CommandWords KEYSPACE = CommandWords.of("INFO", "keyspace");
     private static final CommandWords NODES = CommandWords.of("CLUSTER", "NODES");
-    private static final String NO_HISTORY = "0".repeat(40);
 
-    /** @param runId of its process; empty if it does not say */
-    record Primary(String shard, ServerConnection connection, String runId) {
+    /** @param process as the connection found it at first */
+    record Primary(String shard, ServerConnection connection, SourceProcess process) {
         NodeAddress address() {
             return connection.node();
         }
@@ -62,8 +62,6 @@ final class SourcePrimaries implements AutoCloseable {
     private final List<Primary> all = new CopyOnWriteArrayList<>();
     private final Map<Primary, SlotView> views = new HashMap<>();
     private final @Nullable Primary[] owners = new Primary[KeySlot.COUNT];
-    /** The history that each primary had before its latest promotion. */
-    private final Map<Primary, String> formerHistories = new HashMap<>();
 
     private long ownerChanges;
     /** Such a service may replace its server, and keep the connections open. */
@@ -111,9 +109,11 @@ final class SourcePrimaries implements AutoCloseable {
             if (NoTouch.isSafe(server)) {
                 connection.askOrError("CLIENT", "NO-TOUCH", "ON");
             }
-            String runId = server.field("run_id");
+            SourceProcess process = SourceProcess.of(
+                    server,
+                    connection.ask(node.info() == null ? ROLE_AND_RUN_ID : ROLE).info());
             hidesHistory |= node.info() == null;
-            kept = all.add(new Primary(shard.name(), connection, Objects.requireNonNullElse(runId, "")));
+            kept = all.add(new Primary(shard.name(), connection, process));
             return true;
         } finally {
             if (!kept) {
@@ -173,7 +173,6 @@ final class SourcePrimaries implements AutoCloseable {
     void leave(Primary primary) {
         all.remove(primary);
         views.remove(primary);
-        formerHistories.remove(primary);
         primary.connection().close();
     }
 
@@ -405,13 +404,11 @@ final class SourcePrimaries implements AutoCloseable {
             if (role != null && !role.equals("master")) {
                 throw suspect(primary, primary.address() + " is not a primary of the source any more");
             }
-            if (hidesHistory && !primary.runId().equals(info.field("run_id"))) {
+            if (hidesHistory && !primary.process().runId().equals(info.field("run_id"))) {
                 throw suspect(primary, "another server answers at " + primary.address() + " of the source");
             }
             // No feed reports the keys that the server loaded while it was a replica.
-            String former = Objects.requireNonNullElse(info.field("master_replid2"), NO_HISTORY);
-            String seen = formerHistories.put(primary, former);
-            if (seen != null && !former.equals(seen) && !former.equals(NO_HISTORY)) {
+            if (SourceProcess.of(info, info).wasPromotedSince(primary.process())) {
                 throw suspect(primary, primary.address() + " of the source has been a replica meanwhile");
             }
         }

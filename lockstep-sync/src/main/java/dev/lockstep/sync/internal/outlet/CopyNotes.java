@@ -12,6 +12,8 @@ public final class CopyNotes {
     public enum Note {
         /** For each shard: its primary's run id when the shard's copy was last live. */
         LIVE(true),
+        /** For each shard: that primary's {@code master_replid2} at the same time. */
+        PARENT(true),
         /** For each shard: how many keys each server of the target had evicted when its full copy began. */
         EVICTED(true),
         /** The addresses that the user had given for the source when a shard was last live. */

@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.trouble.SourceLostDataException;
 import dev.lockstep.topology.Deployment;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,11 +48,14 @@ public final class LossGuard {
     /**
      * Notes that the copy is live: from now on the target holds something to lose.
      *
-     * @param runIds the run ids of the source's primaries, by the numbers of their shards
+     * @param primaries those of the source, by the numbers of their shards
      */
-    public void arm(Deployment source, Map<Integer, String> runIds) throws RetryLaterException, InterruptedException {
-        for (Map.Entry<Integer, String> shard : runIds.entrySet()) {
-            new CopyNotes(store, shard.getKey()).write(Note.LIVE, shard.getValue());
+    public void arm(Deployment source, Map<Integer, SourceProcess> primaries)
+            throws RetryLaterException, InterruptedException {
+        for (Map.Entry<Integer, SourceProcess> shard : primaries.entrySet()) {
+            CopyNotes ofShard = new CopyNotes(store, shard.getKey());
+            ofShard.write(Note.PARENT, Objects.requireNonNull(shard.getValue().parentHistory()));
+            ofShard.write(Note.LIVE, shard.getValue().runId());
         }
         notes.write(Note.SOURCE, DeploymentIdentity.asTyped(source));
         String lost = notes.read(Note.LOST);
@@ -66,9 +70,11 @@ public final class LossGuard {
         return number == ALL_SHARDS ? context.options().member.owns(shard) : shard == number;
     }
 
-    /** The run id that a shard's primary had when the copy was last live; null if it never was, or only with an older release. */
-    public @Nullable String runIdWhenLive(int shard) throws RetryLaterException, InterruptedException {
-        return new CopyNotes(store, shard).read(Note.LIVE);
+    /** A shard's primary when the copy was last live; null if it never was, or only with an older release. */
+    public @Nullable SourceProcess primaryWhenLive(int shard) throws RetryLaterException, InterruptedException {
+        CopyNotes ofShard = new CopyNotes(store, shard);
+        String runId = ofShard.read(Note.LIVE);
+        return runId == null ? null : new SourceProcess(runId, ofShard.read(Note.PARENT));
     }
 
     /** Whether an earlier check has found a loss that the user has not accepted yet. */

@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.outlet.CopyNotes;
 import dev.lockstep.sync.internal.outlet.Evictions;
 import dev.lockstep.sync.internal.outlet.LossGuard;
 import dev.lockstep.sync.internal.outlet.ReplicaWait;
+import dev.lockstep.sync.internal.outlet.SourceProcess;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
@@ -17,7 +18,6 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.Map;
-import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -71,14 +71,14 @@ record CopySession(
 
     /** Notes in the target that the shard has been live. Call it before the progress says so. */
     void armLossGuard() throws RetryLaterException, InterruptedException {
-        String runId = "";
+        SourceProcess primary = SourceProcess.UNKNOWN;
         try {
-            runId = Objects.requireNonNullElse(reader.runId(), "");
+            primary = reader.process();
         } catch (RetryLaterException | OperatorNeededException unreachable) {
             // The stream may come from a replica while the primary is down.
             // Without the run id, the guard counts the keys whenever the source begins a new history.
         }
-        lossGuard().arm(reader.deployment(), Map.of(shardNumber, runId));
+        lossGuard().arm(reader.deployment(), Map.of(shardNumber, primary));
     }
 
     /** What to throw if the spool cannot be read. A lost source may have caused that, and then a retry helps. */

@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.key.KeyMap;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.LossGuard;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.outlet.SourceProcess;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
@@ -92,16 +93,16 @@ final class SnapshotChecks {
     private boolean checkLoss(@Nullable ShardRecord stored, SnapshotKeys keys)
             throws RetryLaterException, InterruptedException {
         LossGuard guard = session.lossGuard();
-        String runId = guard.runIdWhenLive(session.shardNumber());
+        SourceProcess whenLive = guard.primaryWhenLive(session.shardNumber());
         boolean foundBefore = guard.hasFoundLoss();
-        boolean wasLive = runId != null || (stored != null && AFTER_LIVE.contains(stored.phase()));
+        boolean wasLive = whenLive != null || (stored != null && AFTER_LIVE.contains(stored.phase()));
         if (!wasLive && !foundBefore) {
             return false;
         }
         if (guard.forgetLossIfAccepted()) {
             return true;
         }
-        if (foundBefore || !isSameSource(stored, runId)) {
+        if (foundBefore || !isSameSource(stored, whenLive)) {
             try {
                 guard.check(session.shardNumber(), "with a new history", suspect(keys));
             } catch (SourceLostDataException e) {
@@ -114,11 +115,11 @@ final class SnapshotChecks {
         return false;
     }
 
-    /** Compares the run id too, because a running server begins a new history after repl-backlog-ttl without a replica. */
-    private boolean isSameSource(@Nullable ShardRecord stored, @Nullable String runId)
+    /** Compares the process too, because a running server begins a new history after repl-backlog-ttl without a replica. */
+    private boolean isSameSource(@Nullable ShardRecord stored, @Nullable SourceProcess whenLive)
             throws RetryLaterException, InterruptedException {
         return (stored != null && stored.history().equals(generation.origin().history()))
-                || (runId != null && runId.equals(session.reader().runId()));
+                || (whenLive != null && session.reader().process().continues(whenLive));
     }
 
     private LossGuard.Suspect suspect(SnapshotKeys keys) {

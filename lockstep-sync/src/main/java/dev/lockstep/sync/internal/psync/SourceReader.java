@@ -5,6 +5,7 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.outlet.SourceProcess;
 import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.Reply;
@@ -226,11 +227,10 @@ final class SourceReader implements AutoCloseable {
         return nodes.of(shard).toString();
     }
 
-    /** The id of the primary's process, which is new at each start; null if the server does not report it. */
-    @Nullable
-    String runId() throws RetryLaterException, InterruptedException {
-        String id = ask(CommandWords.of("INFO", "server")).info().field("run_id");
-        return id == null || id.isEmpty() ? null : id;
+    SourceProcess process() throws RetryLaterException, InterruptedException {
+        return SourceProcess.of(
+                ask(CommandWords.of("INFO", "server")).info(),
+                ask(CommandWords.of("INFO", "replication")).info());
     }
 
     /** How many keys the shard has now, in all databases. */
