@@ -149,8 +149,12 @@ public final class DrillTotals {
                 "Drills with a broken promise",
                 subjects,
                 subject -> verdict(subject).equals("INVALID") ? 1 : 0);
-        for (String promise :
-                drills.get(0).required(field).get(0).required(broken).propertyNames()) {
+        List<String> promises = subjects.values().stream()
+                .flatMap(List::stream)
+                .flatMap(subject -> subject.required(broken).propertyNames().stream())
+                .distinct()
+                .toList();
+        for (String promise : promises) {
             row(
                     capitalised(promise),
                     subjects,

@@ -35,6 +35,14 @@ class DrillTotalsTest {
                         "`kill-primary` 3.");
     }
 
+    /** Behind an endpoint, a drill checks only the promises that hold there. */
+    @Test
+    void aPromiseCountsAlthoughTheFirstDrillDidNotCheckIt() {
+        String later = drill(2, "INVALID", 7).replace("own write not read", "confirmed write lost");
+
+        assertThat(totals(drill(1, "VALID", 0) + later)).contains("| Confirmed write lost | 7 |");
+    }
+
     private static String databaseDrill(long backMillis) {
         return """
                 {"verdict": "VALID", "failovers": 1, "servers": ["Redis 7.0.15"], "podFaults": [{"kind": "stop-pod"}],
