@@ -280,14 +280,19 @@ class BackupIT {
             try (Sync sync = Copies.inStep(Copies.slow(source, target, temp.resolve("spool")), RunningBackup.BOUND)) {
                 running.awaitMoment();
                 LocalServer replica = source.replicas().get(0);
+                String fullCopies = Copies.fullCopies(List.of(primary));
                 replica.command("CONFIG", "SET", "repl-ping-replica-period", "1");
                 replica.command("REPLICAOF", "NO", "ONE");
+                replica.command("FLUSHALL");
                 primary.command("SET", "key", "after");
 
                 running.awaitMoment();
                 Awaitility.await(sync.progress().toString())
                         .atMost(RunningBackup.BOUND)
                         .until(() -> "after".equals(target.primary().command("GET", "key")));
+                assertThat(Copies.fullCopies(List.of(primary)))
+                        .as("neither has taken a byte from the detached node")
+                        .isEqualTo(fullCopies);
             }
         }
     }

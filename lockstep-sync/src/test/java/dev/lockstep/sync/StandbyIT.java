@@ -149,6 +149,10 @@ class StandbyIT {
             server.command("REPLICAOF", "NO", "ONE");
 
             isRefused(settings, "100 of the 100 keys");
+            String history = history(source);
+            server.command("CONFIG", "SET", "repl-backlog-ttl", "1"); // then it forgets that it was promoted
+            await().atMost(BOUND).until(() -> !history(source).equals(history));
+            isRefused(settings, "100 of the 100 keys");
             assertThat(Copies.count(target, "order:")).isEqualTo(100);
         }
     }

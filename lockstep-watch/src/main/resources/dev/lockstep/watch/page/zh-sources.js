@@ -453,6 +453,8 @@ the source made its snapshot while whole slots were on their way to it
     源端生成快照时，正有槽位整体迁入
 {} closed the connection on which it was to tell of changes
     {1} 关闭了用于通知变更的连接
+the snapshot does not have the history of the source's primary
+    快照的复制历史与源端主节点的不同
 the source was empty, and has keys now, which are asked for
     源端原来是空的，现在有了键，正在请求这些键
 the spool has no room for the slots that a shard imports at once

@@ -17,6 +17,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
 /** Keeps a source that is empty, or has come back without its data, from emptying the target. Confined to one thread. */
@@ -61,8 +62,12 @@ final class SourceKeyChecks {
         if (guarded && guard.forgetLossIfAccepted()) {
             return true;
         }
+        // A loss that was found stays, even when the process no longer shows a trace of it.
+        String lostAt = guard.primaryOfFoundLoss();
+        Predicate<Primary> hasLost = primary -> primary.address().toString().equals(lostAt);
+        boolean lostSomewhere = lostAt != null && source.all().stream().noneMatch(hasLost);
         for (Primary primary : source.all()) {
-            if (whenLive.stream().noneMatch(primary.process()::continues)) {
+            if (lostSomewhere || hasLost.test(primary) || whenLive.stream().noneMatch(primary.process()::continues)) {
                 if (guarded) {
                     // A member may forget only a loss that is noted under its own number.
                     int number = context.options().member.isOnly()

@@ -82,6 +82,16 @@ public final class LossGuard {
         return notes.read(Note.LOST) != null;
     }
 
+    /** The address at which an earlier check has found a loss in a shard of this guard; null if none has. */
+    public @Nullable String primaryOfFoundLoss() throws RetryLaterException, InterruptedException {
+        String lost = notes.read(Note.LOST);
+        return lost != null && isOwn(lost) ? primaryIn(lost) : null;
+    }
+
+    private static String primaryIn(String lost) {
+        return lost.substring(lost.indexOf(' ') + 1);
+    }
+
     /**
      * Whether the user accepts a loss, however large; that ends once the copy is live again. If so, this forgets the loss that was found.
      */
@@ -132,9 +142,10 @@ public final class LossGuard {
         throw new SourceLostDataException(String.format(
                 Locale.ROOT,
                 "The source %s has lost its data: it came back %s. A copy would remove %,d of the %,d keys"
-                        + " that the target holds of the shard, so nothing was changed. Move the application to the target. Or,"
-                        + " once the source has what you want to keep, make the target equal to it: start with --accept-loss",
-                lost.substring(lost.indexOf(' ') + 1),
+                        + " that the target holds of the shard, so nothing was changed. If you need those keys, move the application"
+                        + " to the target, or restore the source. After a restore, or if the keys were deleted on purpose while sync was"
+                        + " away, make the target equal to the source: start with --accept-loss",
+                primaryIn(lost),
                 cameBack,
                 keys.lacking(),
                 keys.all()));

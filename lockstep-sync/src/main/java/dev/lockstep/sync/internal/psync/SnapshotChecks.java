@@ -118,8 +118,18 @@ final class SnapshotChecks {
     /** Compares the process too, because a running server begins a new history after repl-backlog-ttl without a replica. */
     private boolean isSameSource(@Nullable ShardRecord stored, @Nullable SourceProcess whenLive)
             throws RetryLaterException, InterruptedException {
-        return (stored != null && stored.history().equals(generation.origin().history()))
-                || (whenLive != null && session.reader().process().continues(whenLive));
+        if (stored != null && stored.history().equals(generation.origin().history())) {
+            return true;
+        }
+        if (whenLive == null || !session.reader().process().continues(whenLive)) {
+            return false;
+        }
+        // The process vouches only for a snapshot of its own history.
+        if (!session.reader().position().history().equals(generation.history())) {
+            session.source().abandon(generation, "it has another history");
+            throw new RetryLaterException("the snapshot does not have the history of the source's primary");
+        }
+        return true;
     }
 
     private LossGuard.Suspect suspect(SnapshotKeys keys) {

@@ -1,12 +1,14 @@
 package dev.lockstep.sync.internal.server;
 
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /** The name under which a source offers PSYNC. A service that has renamed the command treats that name as a secret. Immutable. */
 public final class PsyncName {
@@ -55,6 +57,11 @@ public final class PsyncName {
     public Optional<NodeAddress> nodeToReplicate(Shard shard) {
         return ShardNodes.nodeToReplicate(shard, byNode::containsKey)
                 .or(() -> ShardNodes.nodeToReplicate(shard, node -> true));
+    }
+
+    /** Whether a replica has a name of its own, and its primary has none. */
+    public boolean isUnknownAtPrimary(NodeAddress replica, @Nullable Node primary) {
+        return byNode.containsKey(replica) && primary != null && !byNode.containsKey(primary.address());
     }
 
     public boolean isRenamed() {

@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.spool.SpoolFullException;
 import dev.lockstep.sync.internal.trouble.ErrorReplyException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
@@ -21,6 +22,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** One replication connection to one node. It ignores all events after its end. */
 final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake {
@@ -41,6 +44,8 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
      * there skip or fail to reach. Sentinel lists port 0 as a replica that is down and never promoted, and keeps it until SENTINEL
      * RESET. It ignores a port that cannot exist. So sync announces such a port in a Sentinel group, whose clients ask the
      * sentinels. Elsewhere it announces none, because some clients fail to parse such a port in INFO. */
+
+    private static final Logger LOG = LoggerFactory.getLogger(PsyncConnection.class);
 
     /** In a failover, the promoted replica seems to have left its shard until the others learn of it. */
     private static final int MOST_TICKS_DETACHED = 15;
@@ -67,6 +72,8 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
     private int silentTicks;
     private int ticksDetached;
     private boolean saveFailed;
+    private ReplicaFitness fitness = ReplicaFitness.FIT;
+    private @Nullable String doubtAboutKeys;
     private @Nullable ReplicationInfo server;
 
     PsyncConnection(
@@ -109,6 +116,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         link().ask(CommandWords.of("INFO"), reply -> {
             InfoText info = reply.info();
             saveFailed = "err".equals(info.field("rdb_last_bgsave_status"));
+            doubtAboutKeys = ReplicaFitness.doubtAboutKeys(info);
             sendHandshake(ReplicaHandshake.of(info));
         });
     }
@@ -118,13 +126,55 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
             return;
         }
         if (commands.isEmpty()) {
-            link().ask(CommandWords.of("INFO", "replication"), reply -> {
-                server = reply.replication();
-                psync();
-            });
+            psyncWhenFit();
         } else {
             ask(commands.get(0), () -> sendHandshake(commands.subList(1, commands.size())));
         }
+    }
+
+    private void psyncWhenFit() {
+        link().ask(CommandWords.of("INFO", "replication"), reply -> {
+            if (isOver()) {
+                return;
+            }
+            hasReceived = true;
+            server = reply.replication();
+            fitness = server == null
+                    ? ReplicaFitness.FIT
+                    : ReplicaFitness.of(node, server, owner.nodes().primary());
+            switch (fitness) {
+                case FIT -> psync();
+                // In a failover the old primary's last writes are lost. Reading them meanwhile would cost a full copy.
+                case BRANCHED ->
+                    loop.schedule(this::psyncWhenFit, settings.firstDelay().toNanos(), TimeUnit.NANOSECONDS);
+                case FOREIGN -> leaveDetached();
+            }
+        });
+    }
+
+    private void leaveDetached() {
+        owner.nodes().avoid(node);
+        lost(node + " no longer follows the primary of its shard");
+    }
+
+    /** Returns whether it has ended the connection, because the snapshot must come from another node. */
+    private boolean leaveIfKeysMayDiffer() {
+        Node primary = owner.nodes().primary();
+        if (doubtAboutKeys == null || (primary != null && primary.address().equals(node))) {
+            return false;
+        }
+        if (settings.psync().isUnknownAtPrimary(node, primary)) {
+            LOG.warn(
+                    "The snapshot of {} may differ from its primary's keys, because {}. Check with lockstep verify",
+                    node,
+                    doubtAboutKeys);
+            doubtAboutKeys = null;
+            return false;
+        }
+        LOG.warn("The snapshot comes from another node than {}, because {}", node, doubtAboutKeys);
+        owner.nodes().avoid(node);
+        owner.tryAnotherNode();
+        return true;
     }
 
     private void ask(CommandWords command, Runnable then) {
@@ -143,9 +193,6 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
     }
 
     private void psync() {
-        if (isOver()) {
-            return;
-        }
         Generation current = spool.current();
         CommandWords command = settings.psync().at(node).command("?", "-1");
         if (current != null && current.canContinue()) {
@@ -153,6 +200,8 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
             if (server == null || current.isContinuedBy(server)) {
                 command = settings.psync().at(node).command(current.history(), Long.toString(current.end() + 1));
             }
+        } else if (leaveIfKeysMayDiffer()) {
+            return;
         }
         link().stream(command, this::received);
     }
@@ -177,6 +226,16 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
 
     @Override
     public void copyBegins(String history, long offset) throws IOException {
+        // A primary without a backlog begins a new history for its first replica.
+        if (server != null
+                && server.role() == Role.REPLICA
+                && !history.equals(server.position().history())) {
+            lost("its history changed while it was asked");
+            return;
+        }
+        if (leaveIfKeysMayDiffer()) {
+            return;
+        }
         Generation before = generation;
         String why = before == null
                 ? "the spool had nothing to continue"
@@ -242,6 +301,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
                 .connected(current.end(), written, settings.wallClock().getAsLong());
         copying = false;
         streaming = true;
+        owner.nodes().avoidNone();
         link().pace();
         owner.setState(new SourceState.Streaming(current));
         acknowledgeRepeatedly(FIRST_ACKNOWLEDGEMENTS);
@@ -283,10 +343,10 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
             lost(node + " has sent nothing for " + silence);
             return;
         }
-        // A detached replica goes on sending pings, but none of the shard's writes.
-        ticksDetached = owner.nodes().hasLeft(node) ? ticksDetached + 1 : 0;
+        // A detached node goes on sending pings, but none of the shard's writes.
+        ticksDetached = fitness == ReplicaFitness.BRANCHED || owner.nodes().hasLeft(node) ? ticksDetached + 1 : 0;
         if (ticksDetached >= MOST_TICKS_DETACHED) {
-            lost(node + " no longer follows the primary of its shard");
+            leaveDetached();
             return;
         }
         if (streaming) {
@@ -356,6 +416,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
 
     /** Ends the connection. An incomplete snapshot is discarded, since no server can continue it. */
     void end(String why) {
+        decoder.stop();
         if (link != null) {
             link.close();
         }

@@ -100,6 +100,11 @@ final class PsyncDecoder {
         }
     }
 
+    /** Ignores all further bytes, also the rest of those that it is being fed. */
+    void stop() {
+        phase = Phase.OVER;
+    }
+
     /** Whether a line that is not empty is complete now. */
     private boolean readLine(ByteBuf bytes) {
         while (bytes.isReadable()) {

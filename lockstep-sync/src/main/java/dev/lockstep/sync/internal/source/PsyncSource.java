@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.source;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import io.netty.channel.EventLoop;
 import io.netty.util.concurrent.Future;
@@ -37,6 +38,17 @@ public final class PsyncSource implements AutoCloseable {
         default boolean hasLeft(NodeAddress node) {
             return false;
         }
+
+        /** The shard's primary; null if none is known. */
+        default @Nullable Node primary() {
+            return null;
+        }
+
+        /** Has {@link #get} leave out a node unless it is the primary. */
+        default void avoid(NodeAddress node) {}
+
+        /** A stream has begun. When it ends, the avoided nodes may be fit again. */
+        default void avoidNone() {}
     }
 
     private final ServerLinkOpener opener;
@@ -124,6 +136,12 @@ public final class PsyncSource implements AutoCloseable {
         disconnect(why);
         connectLater();
         listener.refused(why);
+    }
+
+    /** Ends a connection that has received nothing, without telling the listener. */
+    void tryAnotherNode() {
+        disconnect("");
+        connectLater();
     }
 
     /** The connection ended after it was accepted; another attempt follows. */

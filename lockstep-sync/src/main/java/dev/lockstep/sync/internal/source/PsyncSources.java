@@ -11,6 +11,9 @@ import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -36,13 +39,15 @@ public final class PsyncSources {
 
     private PsyncSource.Nodes nodesOf(String name) {
         return new PsyncSource.Nodes() {
+            private final Set<NodeAddress> avoided = new HashSet<>();
+
             @Override
             public @Nullable NodeAddress get() {
                 Shard shard = source.shard(name);
                 return shard == null
                         ? null
                         : settings.psync()
-                                .nodeToReplicate(shard)
+                                .nodeToReplicate(withoutReplicas(shard, avoided))
                                 .orElseThrow(() ->
                                         new OperatorNeededException("no node answers: " + ShardNodes.describe(shard)));
             }
@@ -59,7 +64,33 @@ public final class PsyncSources {
                 Shard shard = source.shard(name);
                 return shard != null && isDetached(shard, node);
             }
+
+            @Override
+            public @Nullable Node primary() {
+                Shard shard = source.shard(name);
+                return shard == null ? null : shard.primary();
+            }
+
+            @Override
+            public void avoid(NodeAddress node) {
+                // The primary may refuse for good what only this node has a name for.
+                if (!settings.psync().isUnknownAtPrimary(node, primary())) {
+                    avoided.add(node);
+                }
+            }
+
+            @Override
+            public void avoidNone() {
+                avoided.clear();
+            }
         };
+    }
+
+    private static Shard withoutReplicas(Shard shard, Set<NodeAddress> avoided) {
+        List<Node> others = shard.replicas().stream()
+                .filter(replica -> !avoided.contains(replica.address()))
+                .toList();
+        return new Shard(shard.name(), shard.slots(), shard.epoch(), shard.primary(), others);
     }
 
     private static boolean isDetached(Shard shard, NodeAddress node) {
