@@ -49,6 +49,7 @@ final class Asker {
     private final TopologyWatcher watcher;
     private final RedisCli cli;
     private volatile boolean withoutConfig;
+    private volatile boolean primaryWithConfig;
     private final Map<NodeAddress, AdminConnection> connections = new HashMap<>();
 
     Asker(TopologyWatcher watcher) {
@@ -144,6 +145,9 @@ final class Asker {
                     if (!node.reachable() || Landings.isOf(node, server.info())) {
                         if (notOffered.contains(Question.SETTINGS)) {
                             withoutConfig = true;
+                        } else if (server.isPrimary()
+                                && !server.settings().values().isEmpty()) {
+                            primaryWithConfig = true;
                         }
                         return CompletableFuture.completedFuture(server);
                     }
@@ -163,9 +167,9 @@ final class Asker {
         return Server.silent(node, cli, new Answers(where, refused));
     }
 
-    /** Whether a data node has said that it does not offer CONFIG. The rules about the present do not ask that again. */
+    /** Whether a data node has lacked CONFIG, and no primary has offered it. The rules about the present do not ask that again. */
     boolean isWithoutConfig() {
-        return withoutConfig;
+        return withoutConfig && !primaryWithConfig;
     }
 
     /** A data node that answers nothing. */

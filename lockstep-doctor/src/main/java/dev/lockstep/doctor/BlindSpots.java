@@ -24,7 +24,7 @@ final class BlindSpots {
             "backlog-small",
             "replica-buffer-small");
 
-    /** These ask the replicas themselves. */
+    /** These ask the replicas themselves, so they also miss one that is down. */
     private static final Set<String> OF_REPLICAS = Set.of(
             "replica-lacks-keys",
             "passwords-differ",
@@ -76,7 +76,11 @@ final class BlindSpots {
                 continue;
             }
             Map<String, String> reasons = new LinkedHashMap<>();
-            facts.answersOfRunning()
+            Stream<Answers> ofReplicas = facts.shards().stream()
+                    .filter(shard -> OF_REPLICAS.contains(rule.code()))
+                    .flatMap(shard -> shard.replicas().stream())
+                    .map(Server::answers);
+            Stream.concat(facts.answersOfRunning(), ofReplicas)
                     .forEach(answers -> answers.refused().entrySet().stream()
                             .filter(refusal -> rule.needs().contains(refusal.getKey()))
                             .findFirst()

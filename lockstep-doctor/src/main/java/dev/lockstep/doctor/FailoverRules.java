@@ -128,7 +128,9 @@ final class FailoverRules {
     }
 
     private static void replicaWritable(ObservedFacts facts, Notes notes) {
-        replicasWith(facts, "replica-read-only", "no")
+        facts.servers()
+                .filter(server ->
+                        server.info().is("role", "slave") && server.settings().is("replica-read-only", "no"))
                 .forEach(replica -> notes.warn(
                         replica.where(),
                         "replica " + replica.where() + " takes writes: replica-read-only is no",
@@ -139,25 +141,42 @@ final class FailoverRules {
 
     private static void replicaDropsKeys(ObservedFacts facts, Notes notes) {
         String why = "Its offset does not show that. Reads from it miss those keys, and they are lost if it takes over";
-        replicasWith(facts, "replica-ignore-maxmemory", "no")
-                .forEach(replica -> notes.warn(
-                        replica.where(),
-                        "replica " + replica.where() + " may evict keys by itself: replica-ignore-maxmemory is no",
-                        why,
-                        replica.set("replica-ignore-maxmemory", "yes")));
-        replicasWith(facts, "repl-diskless-load", "flush-before-load")
-                .forEach(replica -> notes.warn(
-                        replica.where(),
-                        "replica " + replica.where()
+        for (Server server : possibleReplicas(facts).toList()) {
+            if (server.settings().is("replica-ignore-maxmemory", "no")) {
+                String cure = server.set("replica-ignore-maxmemory", "yes");
+                if (server.settings().is("maxmemory", "0")) {
+                    notes.note(
+                            server.where(),
+                            "as a replica, " + server.where()
+                                    + " would drop keys if it had a maxmemory: replica-ignore-maxmemory is no",
+                            why,
+                            cure);
+                } else {
+                    String seen = server.settings().is("maxmemory-policy", "noeviction")
+                            ? "as a replica, " + server.where()
+                                    + " skips its primary's writes when it is full: replica-ignore-maxmemory is no"
+                            : "as a replica, " + server.where()
+                                    + " may evict keys by itself: replica-ignore-maxmemory is no";
+                    notes.warn(server.where(), seen, why, cure);
+                }
+            }
+            if (server.settings().is("repl-diskless-load", "flush-before-load")) {
+                notes.warn(
+                        server.where(),
+                        "as a replica, " + server.where()
                                 + " loses its keys if a full copy breaks off: repl-diskless-load is flush-before-load",
                         why,
-                        replica.set("repl-diskless-load", "disabled")));
+                        server.set("repl-diskless-load", "disabled"));
+            }
+        }
     }
 
-    private static Stream<Server> replicasWith(ObservedFacts facts, String setting, String value) {
-        return facts.servers()
-                .filter(server ->
-                        server.info().is("role", "slave") && server.settings().is(setting, value));
+    /** A failover makes a primary a replica, so it counts if it has replicas, even such as do not answer. */
+    private static Stream<Server> possibleReplicas(ObservedFacts facts) {
+        return facts.shards().stream()
+                .flatMap(shard -> shard.all()
+                        .filter(server -> server.info().is("role", "slave")
+                                || !shard.shard().replicas().isEmpty()));
     }
 
     private static void renamedCommands(ObservedFacts facts, Notes notes) {

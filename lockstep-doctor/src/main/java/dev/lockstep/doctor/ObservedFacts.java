@@ -22,7 +22,7 @@ import java.util.stream.Stream;
  * @param shards with all servers that are known, those that do not answer as well
  * @param electorate of all sentinels, also where a rule sees only those that answer
  * @param certificates those of the servers that use TLS
- * @param withoutConfig whether a data node has ever said that it does not offer CONFIG
+ * @param withoutConfig whether a data node has ever said that it does not offer CONFIG, and no primary has offered it
  */
 record ObservedFacts(
         Deployment deployment,

@@ -30,6 +30,9 @@ final class SamenessRules {
     /** Fewer keys come and go between two answers. */
     private static final long MANY_KEYS = 100;
 
+    /** The least that the name of a key takes in the replication stream. */
+    private static final long KEY_BYTES = 6;
+
     static final List<Rule> ALL = List.of(
             Rule.of("replica-lacks-keys", Set.of(INFO), SamenessRules::keys),
             Rule.of("passwords-differ", Set.of(SETTINGS), SamenessRules::passwords),
@@ -127,16 +130,31 @@ final class SamenessRules {
                     && follows(replica.info(), primary.earlier())
                     && replica.info().number("master_repl_offset", -1)
                             >= primary.earlier().number("master_repl_offset", Long.MAX_VALUE);
-            if (inStep && 2 * most < expected && expected - most >= MANY_KEYS) {
+            // The counter alone proves nothing: it outlasts a full copy, and a former primary has evicted for all
+            // servers.
+            long evictions = replica.info().number("evicted_keys", 0);
+            boolean evicted = evictions > 0
+                    && hasFewerKeys(replica.earlier(), primary.earlier())
+                    && hasFewerKeys(replica.info(), primary.info());
+            if (inStep && (evicted || (2 * most < expected && expected - most >= MANY_KEYS))) {
                 notes.warn(
                         replica.where(),
-                        "replica " + replica.where() + " is in step by its offset, but has only " + replica.keys()
-                                + " of the " + primary.keys() + " keys of " + primary.where(),
+                        evicted
+                                ? "replica " + replica.where() + " has evicted " + evictions + " keys, and has only "
+                                        + replica.keys() + " of the " + primary.keys() + " keys of " + primary.where()
+                                : "replica " + replica.where() + " is in step by its offset, but has only "
+                                        + replica.keys() + " of the " + primary.keys() + " keys of " + primary.where(),
                         "Replication does not bring them back. If it takes over, they are lost on all servers",
                         "Have it take a full copy: while its primary runs, stop it, move its snapshot and its append-only files away,"
                                 + " and start it again");
             }
         });
+    }
+
+    /** Whether the replica lacks more keys than the writes between the two offsets can name. */
+    private static boolean hasFewerKeys(Fields replica, Fields primary) {
+        long apart = Math.abs(primary.number("master_repl_offset", 0) - replica.number("master_repl_offset", 0));
+        return Server.keysIn(primary) - Server.keysIn(replica) > apart / KEY_BYTES;
     }
 
     private static boolean follows(Fields replica, Fields primary) {

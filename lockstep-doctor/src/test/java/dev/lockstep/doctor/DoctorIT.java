@@ -72,6 +72,7 @@ class DoctorIT {
                 set(replica, "replica-priority", "0");
                 set(replica, "replica-read-only", "no");
                 set(replica, "replica-ignore-maxmemory", "no");
+                set(replica, "maxmemory", "500mb");
             }
             set(group.replicas().get(0), "masterauth", "s3cret");
 

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Two looks at a primary and its replica, each as keys and offset of the one, and keys, offset and link of the other. */
+/** Two looks at a primary and its replica, each as keys and offset of the one, and keys, offset, link and any evictions of the other. */
 class ReplicaKeysTest {
 
     @ParameterizedTest(name = "{0}")
@@ -20,6 +20,11 @@ class ReplicaKeysTest {
             keys expire         | 5000 900 2000 950 up   | 100 990 100 990 up     | false
             a full copy         | 5000 900 0 900 down    | 5000 900 0 900 down    | false
             a short queue       | 30 900 3 920 up        | 40 990 2 999 up        | false
+            a few, none evicted | 5000 900 4990 900 up   | 5000 900 4990 900 up   | false
+            a few evicted       | 500 900 499 900 up 1   | 500 900 499 900 up 1   | true
+            evicted, under load | 500 900 400 800 up 97  | 510 990 410 950 up 97  | true
+            a former primary    | 500 900 500 900 up 97  | 500 900 500 900 up 97  | false
+            the same, with load | 500 2000 300 10 up 97  | 500 5000 300 7000 up 97| false
             """)
     void a_replica_lacks_keys_only_if_no_timing_explains_it(String name, String before, String now, boolean found) {
         assertThat(Rule.lasting(Rule.all(), look(now), look(before)).stream()
@@ -31,12 +36,12 @@ class ReplicaKeysTest {
     private static ObservedFacts look(String text) {
         String[] told = text.split(" ", -1);
         return Given.group()
-                .primary(server(told[0], told[1], ""), settings())
-                .replica(server(told[2], told[3], told[4]), settings())
+                .primary(server(told[0], told[1], "", "0"), settings())
+                .replica(server(told[2], told[3], told[4], told.length > 5 ? told[5] : "0"), settings())
                 .facts();
     }
 
-    private static Fields server(String keys, String offset, String link) {
+    private static Fields server(String keys, String offset, String link, String evicted) {
         return info(
                 "db0",
                 "keys=" + keys,
@@ -45,6 +50,8 @@ class ReplicaKeysTest {
                 "master_replid",
                 "a".repeat(40),
                 "master_link_status",
-                link);
+                link,
+                "evicted_keys",
+                evicted);
     }
 }

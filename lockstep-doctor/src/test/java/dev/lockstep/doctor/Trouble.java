@@ -40,7 +40,10 @@ enum Trouble {
     SMALL_REPLICA("memory-differs", at -> set(at.replica(), "maxmemory", "500mb")),
     NOTHING_ON_DISK("empty-restart", at -> set(at.primary(), "appendonly", "no")),
     WRITABLE_REPLICA("replica-writable", at -> set(at.replica(), "replica-read-only", "no")),
-    EVICTING_REPLICA("replica-drops-keys", at -> set(at.replica(), "replica-ignore-maxmemory", "no")),
+    EVICTING_REPLICA("replica-drops-keys", at -> {
+        set(at.replica(), "maxmemory", "500mb");
+        List.of(at.primary(), at.replica()).forEach(each -> set(each, "replica-ignore-maxmemory", "no"));
+    }),
     RARE_PINGS("replication-timeout-short", at -> set(at.primary(), "repl-ping-replica-period", "70")),
     OTHER_EVENTS("settings-differ", at -> set(at.primary(), "notify-keyspace-events", "Ex")),
     NO_CANDIDATE(

@@ -114,8 +114,7 @@ final class ShardWatch {
             unkept = new EnumMap<>(Promise.class);
             if (hasOnlyHiddenReplicas(primary)) {
                 unkept.put(
-                        Promise.REPLICA_READS,
-                        "the primary lists its replicas under addresses that this process cannot reach");
+                        Promise.REPLICA_READS, "no replica answers this process at the address that the primary lists");
             }
             unkept.putAll(ofPrimary);
         }

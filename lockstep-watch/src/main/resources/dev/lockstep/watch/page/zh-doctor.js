@@ -431,10 +431,14 @@ no replica of {} may take over: each has {}
     {1} 的所有副本都被禁止接管：它们都设置了 {2}
 replica {} takes writes: replica-read-only is no
     副本 {1} 可以写入：replica-read-only 为 no
-replica {} may evict keys by itself: replica-ignore-maxmemory is no
-    副本 {1} 可能自行淘汰键：replica-ignore-maxmemory 为 no
-replica {} loses its keys if a full copy breaks off: repl-diskless-load is flush-before-load
-    全量同步一旦中断，副本 {1} 就会丢失所有键：repl-diskless-load 为 flush-before-load
+as a replica, {} would drop keys if it had a maxmemory: replica-ignore-maxmemory is no
+    如果设置了 maxmemory，{1} 作为副本时会丢键：replica-ignore-maxmemory 为 no
+as a replica, {} skips its primary's writes when it is full: replica-ignore-maxmemory is no
+    {1} 作为副本时，内存满了就会跳过主节点的写入：replica-ignore-maxmemory 为 no
+as a replica, {} may evict keys by itself: replica-ignore-maxmemory is no
+    {1} 作为副本时可能自行淘汰键：replica-ignore-maxmemory 为 no
+as a replica, {} loses its keys if a full copy breaks off: repl-diskless-load is flush-before-load
+    {1} 作为副本时，全量同步一旦中断就会丢失所有键：repl-diskless-load 为 flush-before-load
 {} does not know {} by name
     {1} 不认识命令名 {2}
 all servers of {} are on one machine, {}
@@ -561,6 +565,8 @@ Replication does not bring them back
     复制不会补回这些键
 If it takes over, they are lost on all servers
     如果由它接管，所有服务器都会丢失这些键
+replica {} has evicted {} keys, and has only {} of the {} keys of {}
+    副本 {1} 已淘汰 {2} 个键，现在只有 {3} 个，而 {5} 有 {4} 个
 Have it take a full copy: while its primary runs, stop it, move its snapshot and its append-only files away, and start it again
     请让它全量同步：在主节点运行期间停止它，移走它的快照和 AOF，再启动它
 {} is loading its data, so no primary serves{}
