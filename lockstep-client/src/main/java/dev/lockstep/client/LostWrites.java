@@ -16,7 +16,8 @@ import org.jspecify.annotations.Nullable;
  * @param forgotten how many acknowledged writes the full journal forgot before they were known to be on all replicas. Some of them may
  *     be lost too
  * @param confirmedToo whether earlier writes that every replica had held are lost too, or may be, because a server came back with less
- *     data than it had reported. Lockstep does not remember those writes, so it cannot list them
+ *     data than it had reported, or with a history that Lockstep cannot trace. Lockstep does not remember those writes, so it
+ *     cannot list them
  */
 public record LostWrites(String shard, String history, List<Write> writes, long forgotten, boolean confirmedToo) {
 
@@ -50,11 +51,15 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
     public String toString() {
         String keys =
                 String.join(", ", writes.stream().limit(5).map(Write::keyText).toList());
-        String listed = writes.size() + " writes lost in shard " + shard
+        long certain = writes.stream().filter(Write::certain).count();
+        boolean doubtful = certain < writes.size();
+        String listed = (doubtful ? "Possibly " : "") + writes.size() + " writes lost in shard " + shard
                 + (writes.isEmpty() ? "" : " (" + keys + (writes.size() > 5 ? ", …" : "") + ")")
+                + (doubtful ? ", " + certain + " of them for certain" : "")
                 + (forgotten == 0 ? "" : ", and " + forgotten + " whose keys are unknown");
         return confirmedToo
-                ? listed + "; and any that all its replicas had held may be lost too: a server came back with less"
+                ? listed + "; and any that all its replicas had held may be lost too: a server came back with less,"
+                        + " or Lockstep cannot tell whether the new history continues the old one"
                 : listed;
     }
 }
