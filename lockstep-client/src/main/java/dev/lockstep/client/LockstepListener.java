@@ -6,7 +6,12 @@ public interface LockstepListener {
     /** Another node has become the primary, and calls now go to it. Called after the rollbacks that the failover has caused. */
     default void onFailover(Failover failover) {}
 
-    /** A failover has taken back what a session had seen. Called before any reply of the new primary reaches the session. */
+    /**
+     * A failover has taken back what a session had seen. Called before any reply of the new primary reaches the session.
+     *
+     * <p>One failover may cause several calls for a session, each with a position that it had seen. The client's own views keep a
+     * position for each of 1,024 groups of keys, so they may get about that many calls. {@link #onFailover} is called once.
+     */
     default void onRollback(Rollback rollback) {}
 
     /** A failover or a restart has lost acknowledged writes, or may have. Called before any reply of the new primary. */

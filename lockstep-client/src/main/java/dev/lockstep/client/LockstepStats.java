@@ -66,7 +66,7 @@ public final class LockstepStats {
         return counters.failovers.sum();
     }
 
-    /** How often a failover took back something that a session had seen. Lockstep has reported each case to the listeners. */
+    /** How often a failover took back something that a session had seen. See {@link LockstepListener#onRollback}: each call counts. */
     public long rollbacks() {
         return counters.rollbacks.sum();
     }
