@@ -118,6 +118,33 @@ class CredentialsIT {
     }
 
     @Test
+    void the_connection_to_a_sentinel_authenticates_anew_with_its_own_provider() {
+        try (LocalDeployment servers = LocalRedis.sentinel().replicas(1).start()) {
+            for (String user : new String[] {"one", "two"}) {
+                servers.sentinels().forEach(each -> each.command("ACL", "SETUSER", user, "on", ">pw", "&*", "+@all"));
+            }
+            LocalServer sentinel = servers.sentinels().get(0);
+            Tokens tokens = new Tokens();
+            tokens.give("one");
+            Deployment deployment = Deployment.parse(servers.uri(), Map.of()).toBuilder()
+                    .sentinelCredentials(tokens)
+                    .clientName("watch")
+                    .build();
+            try (TopologyWatcher watcher = TopologyWatcher.open(deployment, resources)) {
+                String before = await().until(
+                                () -> connection(sentinel),
+                                line -> line.contains("user=one") && line.contains("flags=P"));
+
+                tokens.give("two");
+
+                await().until(() -> connection(sentinel).contains("user=two"));
+                assertThat(id(connection(sentinel))).as("the same connection").isEqualTo(id(before));
+                assertThat(isReachable(watcher)).isTrue();
+            }
+        }
+    }
+
+    @Test
     void a_provider_that_fails_is_named_and_no_server_blamed() {
         try (LocalDeployment servers = LocalRedis.standalone().start()) {
             Deployment deployment = Deployment.builder(Deployment.Mode.STANDALONE)
