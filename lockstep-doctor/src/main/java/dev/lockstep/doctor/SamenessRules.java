@@ -11,6 +11,7 @@ import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Trials;
 import dev.lockstep.topology.Trials.Fix;
+import dev.lockstep.topology.internal.Keyspace;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -29,9 +30,6 @@ final class SamenessRules {
 
     /** Fewer keys come and go between two answers. */
     private static final long MANY_KEYS = 100;
-
-    /** The least that the name of a key takes in the replication stream. */
-    private static final long KEY_BYTES = 6;
 
     static final List<Rule> ALL = List.of(
             Rule.of("replica-lacks-keys", Set.of(INFO), SamenessRules::keys),
@@ -130,8 +128,7 @@ final class SamenessRules {
                     && follows(replica.info(), primary.earlier())
                     && replica.info().number("master_repl_offset", -1)
                             >= primary.earlier().number("master_repl_offset", Long.MAX_VALUE);
-            // The counter alone proves nothing: it outlasts a full copy, and a former primary has evicted for all
-            // servers.
+            // The counter alone proves nothing: it outlasts a full copy, and a former primary has one too.
             long evictions = replica.info().number("evicted_keys", 0);
             boolean evicted = evictions > 0
                     && hasFewerKeys(replica.earlier(), primary.earlier())
@@ -154,7 +151,7 @@ final class SamenessRules {
     /** Whether the replica lacks more keys than the writes between the two offsets can name. */
     private static boolean hasFewerKeys(Fields replica, Fields primary) {
         long apart = Math.abs(primary.number("master_repl_offset", 0) - replica.number("master_repl_offset", 0));
-        return Server.keysIn(primary) - Server.keysIn(replica) > apart / KEY_BYTES;
+        return Server.keysIn(primary) - Server.keysIn(replica) > Keyspace.mostKeysNamedIn(apart);
     }
 
     private static boolean follows(Fields replica, Fields primary) {

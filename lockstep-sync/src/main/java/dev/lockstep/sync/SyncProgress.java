@@ -40,7 +40,7 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
      * @param applied the replication offset up to which the target holds everything
      * @param written the replication offset up to which the source has written, as far as this process knows
      * @param units how many commands and transactions have been applied since the start
-     * @param lagMillis how long the oldest received write has been waiting to be applied
+     * @param lagMillis how long the oldest known write has been waiting to be applied
      * @param trouble what stalls the copy or keeps it from becoming live, as text for the user; empty if nothing does
      * @param isOnlyDelayed whether the copy goes on applying writes, so that the trouble only says why it is not live yet
      */

@@ -4,9 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.AppenderBase;
 import dev.lockstep.local.EndpointKind;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalEndpoint;
@@ -18,13 +15,11 @@ import dev.lockstep.topology.NodeAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.slf4j.LoggerFactory;
 
 /** A start and a dry run wait for what they cannot check yet, know a refusal in any words, and find what will fail. */
 @Tag("long")
@@ -89,17 +84,8 @@ class StartChecksIT {
 
     @Test
     void aBusyTargetIsAwaitedAndThenChecked() throws Exception {
-        List<String> told = new CopyOnWriteArrayList<>();
-        AppenderBase<ILoggingEvent> log = new AppenderBase<>() {
-            @Override
-            protected void append(ILoggingEvent event) {
-                told.add(event.getFormattedMessage());
-            }
-        };
-        log.start();
-        Logger logger = (Logger) LoggerFactory.getLogger(Waiting.class);
-        logger.addAppender(log);
-        try (LocalDeployment source = LocalRedis.standalone().start();
+        try (LoggedLines log = new LoggedLines(Waiting.class.getName());
+                LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone()
                         .config("lua-time-limit", "1")
                         .config("maxmemory", "100mb")
@@ -114,14 +100,10 @@ class StartChecksIT {
                     .untilAsserted(
                             () -> assertThatThrownBy(() -> busy.command("PING")).hasMessageContaining("BUSY"));
             FutureTask<Sync> start = inBackground(new FutureTask<>(settings::start));
-            await().atMost(BOUND)
-                    .until(() ->
-                            told.stream().anyMatch(line -> line.contains(":" + busy.port()) && line.contains("BUSY")));
+            await().atMost(BOUND).until(() -> log.hasLineWith(":" + busy.port(), "BUSY"));
             busy.command("SCRIPT", "KILL");
             assertThatThrownBy(() -> start.get(60, TimeUnit.SECONDS).close())
                     .hasMessageContaining("maxmemory-policy allkeys-lru");
-        } finally {
-            logger.detachAppender(log);
         }
     }
 

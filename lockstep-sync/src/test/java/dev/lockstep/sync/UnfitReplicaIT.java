@@ -6,8 +6,10 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.topology.TopologyWatcher;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -74,16 +76,64 @@ class UnfitReplicaIT {
         }
     }
 
-    @Test
-    void aReplicaHasAcceptedWrites() throws InterruptedException {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aReplicaHasAcceptedWrites(boolean isReadOnlyAgain) throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().replicas(1).start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             LocalServer replica = filledReplica(source);
             replica.command("CONFIG", "SET", "replica-read-only", "no");
             replica.command("SET", "order:1", "only here");
+            if (isReadOnlyAgain) {
+                IntStream.range(50, 90).forEach(i -> replica.command("DEL", "order:" + i));
+                replica.command("CONFIG", "SET", "replica-read-only", "yes");
+            }
 
             Copies.inStep(Copies.slow(source, target, spool), BOUND).close();
             assertThat(target.primary().command("GET", "order:1")).isEqualTo("x");
+        }
+    }
+
+    @Test
+    void aReplicaIsDetachedAndFlushedBeforeThePrimaryDies() throws InterruptedException {
+        try (LoggedLines log = new LoggedLines(TopologyWatcher.class.getName());
+                LocalDeployment source = LocalRedis.standalone().replicas(1).start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            LocalServer replica = filledReplica(source);
+            try (Sync sync = Copies.inStep(Copies.slow(source, target, spool), BOUND)) {
+                LocalServer primary = source.primary();
+                replica.command("REPLICAOF", "NO", "ONE");
+                replica.command("FLUSHALL");
+                // Unless the copy has seen both answer as primaries, this would be a failover.
+                await().atMost(BOUND).until(() -> log.hasLineWith(":" + replica.port() + " PRIMARY"));
+                primary.command("SET", "later", "x".repeat(10_000));
+                await().atMost(BOUND).until(() -> sync.progress().lanes().get(0).lagBytes() > 10_000);
+                primary.kill();
+
+                Copies.awaitTrouble(sync, BOUND, "no node answers");
+                assertThat(Copies.count(target, "order:")).isEqualTo(100);
+            }
+        }
+    }
+
+    @Test
+    void withoutSentinelsTheCopyFollowsAPromotedReplicaAndWarnsOfItsUri() throws InterruptedException {
+        try (LoggedLines log = new LoggedLines("dev.lockstep.sync.internal.server.OutdatedUri");
+                LocalDeployment source = LocalRedis.standalone().replicas(1).start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            LocalServer replica = filledReplica(source);
+            LocalServer former = source.primary();
+            try (Sync sync = Copies.inStep(Copies.slow(source, target, spool), BOUND)) {
+                former.kill();
+                replica.command("REPLICAOF", "NO", "ONE");
+                replica.command("SET", "later", "1");
+                await().atMost(BOUND).until(() -> log.hasLineWith(":" + replica.port() + " has taken over"));
+                former.restartEmpty();
+                await().atMost(BOUND).until(() -> log.hasLineWith(":" + former.port() + " answers as a primary again"));
+
+                Copies.awaitInStep(sync, BOUND);
+                assertThat(target.primary().command("GET", "later")).isEqualTo("1");
+            }
         }
     }
 

@@ -17,6 +17,14 @@ public record Keyspace(int database, long keys, long expires, long withExpiringF
     /** In the words of Redis and of Valkey. */
     private static final Pattern EXPIRING_FIELDS = Pattern.compile(",(?:subexpiry|keys_with_volatile_items)=(\\d+)");
 
+    /** The least that the name of a key takes in the replication stream. */
+    private static final long KEY_BYTES = 6;
+
+    /** How many keys so many bytes of the replication stream can add or remove, unless they flush. */
+    public static long mostKeysNamedIn(long bytes) {
+        return bytes / KEY_BYTES;
+    }
+
     public static List<Keyspace> of(InfoText info) {
         return of(info.fields());
     }

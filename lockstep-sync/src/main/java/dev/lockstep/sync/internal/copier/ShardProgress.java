@@ -35,6 +35,9 @@ public final class ShardProgress {
     /** Since when the target lacks something; null if it lacks nothing. The lag must grow while the copy's thread is blocked too. */
     private @Nullable Long behindSince;
 
+    /** An offset of the source's primary that the target lacked. Unlike {@link #behindSince}, it counts writes that do not arrive. */
+    private @Nullable Sample awaited;
+
     /** The trouble that the listener last heard of, until the copy advances again. */
     private String reportedTrouble = "";
 
@@ -174,8 +177,11 @@ public final class ShardProgress {
 
     /** Starts the lag of a live copy if the source's primary has written more than the target holds. */
     public synchronized void sourceHasWritten(long offset) {
-        if (behindSince == null && phase == SyncProgress.Phase.LIVE && offset > applied) {
-            behindSince = clock.getAsLong();
+        if (awaited != null && (awaited.end() <= applied || offset < awaited.end())) {
+            awaited = null; // it has been applied, or a failover has taken it back
+        }
+        if (awaited == null && phase == SyncProgress.Phase.LIVE && offset > applied) {
+            awaited = new Sample(clock.getAsLong(), offset);
         }
     }
 
@@ -195,7 +201,10 @@ public final class ShardProgress {
         long end = phase == SyncProgress.Phase.LIVE ? Math.max(written, sourceOffset) : written;
         long lag = switch (phase) {
             case CONNECTING, FULL_COPY -> lagMillis;
-            case CATCH_UP, LIVE -> behindSince == null ? 0 : (clock.getAsLong() - behindSince) / MILLI;
+            case CATCH_UP, LIVE ->
+                Math.max(
+                        behindSince == null ? 0 : millisSince(behindSince),
+                        awaited == null || awaited.end() <= applied ? 0 : millisSince(awaited.at()));
         };
         return new SyncProgress.Lane(
                 shard,
@@ -209,5 +218,9 @@ public final class ShardProgress {
                 lag,
                 isOnlyDelayed ? delay : stalls,
                 isOnlyDelayed);
+    }
+
+    private long millisSince(long nanos) {
+        return (clock.getAsLong() - nanos) / MILLI;
     }
 }

@@ -16,9 +16,13 @@ import java.time.Duration;
 import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The data that arrives from one source shard: its spool, and the source that fills it. Serves one {@link ShardCopy}. Thread-safe. */
 final class ShardArrival implements SourceListener, AutoCloseable {
+
+    private static final Logger LOG = LoggerFactory.getLogger(ShardArrival.class);
 
     /** How long to wait for the first byte of a snapshot. */
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -183,7 +187,10 @@ final class ShardArrival implements SourceListener, AutoCloseable {
     @Override
     public synchronized void copyBegan(
             Generation generation, @Nullable Generation former, NodeAddress node, String why) {
-        refused = former == null ? refused : former;
+        if (former != null) {
+            refused = former;
+            LOG.info("A new full copy begins, because {}", why);
+        }
         trouble = "";
         snapshotArriving = true;
         notifyAll();

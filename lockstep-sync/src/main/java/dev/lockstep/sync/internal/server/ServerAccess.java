@@ -56,6 +56,9 @@ public final class ServerAccess implements AutoCloseable {
      */
     public static ServerAccess open(Deployment deployment, NetworkThreads threads, String threadName) {
         TopologyWatcher watcher = TopologyWatcher.open(Distance.allowedFor(deployment), threads.resources());
+        if (deployment.mode() == Deployment.Mode.STANDALONE) {
+            watcher.addListener(new OutdatedUri(deployment.seeds()));
+        }
         return onNewLoops(deployment, watcher, threadName, watcher::close);
     }
 

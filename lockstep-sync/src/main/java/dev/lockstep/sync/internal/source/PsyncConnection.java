@@ -116,8 +116,14 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         link().ask(CommandWords.of("INFO"), reply -> {
             InfoText info = reply.info();
             saveFailed = "err".equals(info.field("rdb_last_bgsave_status"));
-            doubtAboutKeys = ReplicaFitness.doubtAboutKeys(info);
-            sendHandshake(ReplicaHandshake.of(info));
+            if ("slave".equals(info.field("role"))) {
+                owner.askPrimary(primary -> {
+                    doubtAboutKeys = ReplicaFitness.doubtAboutKeys(info, primary);
+                    sendHandshake(ReplicaHandshake.of(info));
+                });
+            } else {
+                sendHandshake(ReplicaHandshake.of(info));
+            }
         });
     }
 

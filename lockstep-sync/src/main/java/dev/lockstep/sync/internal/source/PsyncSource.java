@@ -1,14 +1,21 @@
 package dev.lockstep.sync.internal.source;
 
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerLink;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.InfoText;
 import io.netty.channel.EventLoop;
 import io.netty.util.concurrent.Future;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,6 +57,9 @@ public final class PsyncSource implements AutoCloseable {
         /** A stream has begun. When it ends, the avoided nodes may be fit again. */
         default void avoidNone() {}
     }
+
+    /** Enough to log in at a far site. Meanwhile the replica's backlog moves on. */
+    private static final int PRIMARY_SECONDS = 3;
 
     private final ServerLinkOpener opener;
     private final EventLoop loop;
@@ -124,6 +134,25 @@ public final class PsyncSource implements AutoCloseable {
 
     Nodes nodes() {
         return nodes;
+    }
+
+    /** Passes on the primary's INFO, on the event loop. It is empty if the primary does not answer soon. */
+    void askPrimary(Consumer<InfoText> receiver) {
+        InfoText none = new InfoText("");
+        Node primary = nodes.primary();
+        if (primary == null || !primary.reachable()) {
+            receiver.accept(none);
+            return;
+        }
+        CompletableFuture<ServerLink> link = opener.open(loop, primary.address(), ServerAccess.PROBE, why -> {});
+        CompletableFuture<Reply> reply = link.thenCompose(open -> open.call(CommandWords.of("INFO")));
+        loop.schedule(() -> reply.cancel(false), PRIMARY_SECONDS, TimeUnit.SECONDS);
+        reply.whenCompleteAsync(
+                (info, failure) -> {
+                    link.thenAccept(ServerLink::close);
+                    receiver.accept(failure == null ? info.info() : none);
+                },
+                loop);
     }
 
     /** The connection works, so the next attempt need not wait long. */

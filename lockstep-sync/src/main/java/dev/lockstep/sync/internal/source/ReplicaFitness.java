@@ -5,12 +5,13 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.Keyspace;
 import org.jspecify.annotations.Nullable;
 
 /** Whether a node sends what its shard's primary would send. The node's own INFO decides, because the topology may be a moment old. */
 enum ReplicaFitness {
     FIT,
-    /** It has branched off from a primary that still answers. Either a failover is under way, or someone has detached the node. */
+    /** It has branched off from the primary. Either a failover is under way, or someone has detached the node. */
     BRANCHED,
     /** It follows a server outside the shard, or a former primary. */
     FOREIGN;
@@ -24,23 +25,29 @@ enum ReplicaFitness {
         if (position == null || position.history().equals(seen.position().history())) {
             return FIT;
         }
-        if (position.history().equals(seen.parentHistory())) {
-            return primary.reachable() ? BRANCHED : FIT;
-        }
-        return FOREIGN;
+        return position.history().equals(seen.parentHistory()) ? BRANCHED : FOREIGN;
     }
 
     /**
      * Why a replica's snapshot may differ from its primary's; null if nothing suggests that. Its stream is good anyway, because it passes
      * on the primary's bytes.
+     *
+     * @param primary empty if the primary has not answered
      */
-    static @Nullable String doubtAboutKeys(InfoText info) {
-        if (!"slave".equals(info.field("role"))) {
-            return null;
+    static @Nullable String doubtAboutKeys(InfoText info, InfoText primary) {
+        if (String.valueOf(info.field("master_replid")).equals(primary.field("master_replid"))) {
+            long apart = Math.abs(primary.number("master_repl_offset", 0) - info.number("master_repl_offset", 0));
+            if (Math.abs(keys(primary) - keys(info)) > Keyspace.mostKeysNamedIn(apart)) {
+                return "it has " + keys(info) + " keys, and its primary has " + keys(primary);
+            }
         }
         if (info.number("evicted_keys", 0) > 0) {
             return "it has evicted keys (if only as a primary, run CONFIG RESETSTAT on it)";
         }
         return "0".equals(info.field("slave_read_only")) ? "it accepts writes (replica-read-only no)" : null;
+    }
+
+    private static long keys(InfoText info) {
+        return Keyspace.of(info).stream().mapToLong(Keyspace::keys).sum();
     }
 }

@@ -112,5 +112,9 @@ class ShardProgressTest {
                 .isEqualTo(100);
         nanos += 5_000_000_000L;
         assertThat(progress.now().lagMillis()).as("since it has written").isEqualTo(5_000);
+        progress.stream(100, 100, 100, 1);
+        assertThat(progress.now().lagMillis())
+                .as("while that write does not arrive")
+                .isEqualTo(5_000);
     }
 }
