@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.stream.IntStream;
@@ -74,7 +75,7 @@ class BackupCampaignIT {
 
     private long movingAt;
     private long movedAt;
-    private Runnable closeSlot = () -> {};
+    private OptionalInt openSlot = OptionalInt.empty();
 
     private Path folder() {
         return temp.resolve("backup");
@@ -147,16 +148,14 @@ class BackupCampaignIT {
                 killedAt = System.currentTimeMillis();
                 await().atMost(BOUND).ignoreExceptions().until(() -> source.primary(slot) == replica);
                 primary.restart();
+                openSlot.ifPresent(this::reopen);
             }
             case KILLED_BACKUP -> {
                 backup.end("KILL");
                 backup = startBackup();
             }
             case MOVED_SLOTS -> {
-                LocalServer other = source.primaries().stream()
-                        .filter(one -> one != primary)
-                        .findFirst()
-                        .orElseThrow();
+                LocalServer other = anotherPrimary(primary);
                 int[] owners = SlotOwners.ports(source.primary(0));
                 List<Integer> slots = IntStream.range(slot, slot + 200)
                         .filter(each -> owners[each] == primary.port())
@@ -167,20 +166,7 @@ class BackupCampaignIT {
                 movedAt = System.currentTimeMillis();
                 noteShards();
             }
-            case OPEN_SLOT -> {
-                LocalServer other = source.primaries().stream()
-                        .filter(one -> one != primary)
-                        .findFirst()
-                        .orElseThrow();
-                other.command(
-                        "CLUSTER",
-                        "SETSLOT",
-                        "" + slot,
-                        "IMPORTING",
-                        String.valueOf(primary.command("CLUSTER", "MYID")));
-                closeSlot =
-                        () -> source.primaries().forEach(one -> one.command("CLUSTER", "SETSLOT", "" + slot, "STABLE"));
-            }
+            case OPEN_SLOT -> open(slot);
             case EXACT_MOMENT -> {
                 Run run = Run.of(
                         "backup", "--from", source.uri() + SLOW, "--dir", folder().toString(), "--moment", "marked");
@@ -189,9 +175,38 @@ class BackupCampaignIT {
         }
     }
 
+    private void open(int slot) {
+        LocalServer owner = source.primary(slot);
+        anotherPrimary(owner)
+                .command(
+                        "CLUSTER", "SETSLOT", "" + slot, "IMPORTING", String.valueOf(owner.command("CLUSTER", "MYID")));
+        openSlot = OptionalInt.of(slot);
+    }
+
+    private void close(int slot) {
+        source.primaries().forEach(one -> one.command("CLUSTER", "SETSLOT", "" + slot, "STABLE"));
+    }
+
+    /** A node ignores the new owner of a slot that it imports, and says CLUSTERDOWN until someone closes the slot. */
+    private void reopen(int slot) {
+        await().atMost(BOUND).ignoreExceptions().until(() -> {
+            close(slot);
+            int owner = source.primary(slot).port();
+            return source.primaries().stream().allMatch(one -> SlotOwners.ports(one)[slot] == owner);
+        });
+        open(slot);
+    }
+
+    private LocalServer anotherPrimary(LocalServer primary) {
+        return source.primaries().stream()
+                .filter(one -> one != primary)
+                .findFirst()
+                .orElseThrow();
+    }
+
     /** The night itself. The latest moment then has the writes of that restore. */
     private void flushAndRestore(BitSet before) {
-        closeSlot.run();
+        openSlot.ifPresent(this::close);
         source.flushAll();
         await().atMost(BOUND)
                 .until(() -> BackupListing.of(folder()).incidents().stream().anyMatch(BackupListing.Incident::pinned));
