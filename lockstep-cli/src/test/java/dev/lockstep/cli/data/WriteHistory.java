@@ -11,6 +11,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Appends numbers to lists as fast as a deployment takes them, and notes when each was sent and answered. It knows nothing of backups.
@@ -44,8 +45,12 @@ final class WriteHistory implements AutoCloseable {
     }
 
     private void write() {
+        Semaphore[] turns = Stream.generate(() -> new Semaphore(1)).limit(LISTS).toArray(Semaphore[]::new);
         for (; !stopped && count < MOST; count++) {
             int number = count;
+            // A list has one write in flight, since a node may refuse one with CLUSTERDOWN and accept the next.
+            Semaphore turn = turns[number % LISTS];
+            turn.acquireUninterruptibly();
             room.acquireUninterruptibly();
             answeredAt.set(number, UNANSWERED);
             sentAt[number] = System.currentTimeMillis();
@@ -56,6 +61,7 @@ final class WriteHistory implements AutoCloseable {
                         if (failure == null) {
                             answeredAt.set(number, System.currentTimeMillis());
                         }
+                        turn.release();
                         room.release();
                     });
         }
