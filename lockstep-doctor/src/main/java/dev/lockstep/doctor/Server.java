@@ -140,7 +140,7 @@ record Server(
         if (!info.is("loading", "0")) {
             return -1;
         }
-        return Keyspace.of(info.values()).stream().mapToLong(Keyspace::keys).sum();
+        return Keyspace.keysIn(Keyspace.of(info.values()));
     }
 
     /** A line for a shell that has this server carry out a command. */

@@ -25,6 +25,10 @@ public record Keyspace(int database, long keys, long expires, long withExpiringF
         return bytes / KEY_BYTES;
     }
 
+    public static long keysIn(List<Keyspace> databases) {
+        return databases.stream().mapToLong(Keyspace::keys).sum();
+    }
+
     public static List<Keyspace> of(InfoText info) {
         return of(info.fields());
     }

@@ -164,7 +164,7 @@ final class MomentSource implements AutoCloseable {
                 CommandStats.calls(sharded ? String.valueOf(replies.get(2).string()) : "");
         return new PrimaryAnswer(
                 position,
-                Keyspace.of(info).stream().mapToLong(Keyspace::keys).sum(),
+                Keyspace.keysIn(Keyspace.of(info)),
                 sharded ? String.valueOf(replies.get(1).string()) : "",
                 calls.getOrDefault("restore-asking", 0L),
                 calls.getOrDefault("migrate", 0L));

@@ -235,7 +235,7 @@ final class SourceReader implements AutoCloseable {
 
     /** How many keys the shard has now, in all databases. */
     long keys() throws RetryLaterException, InterruptedException {
-        return nodes.of(shard).keyspace().stream().mapToLong(Keyspace::keys).sum();
+        return Keyspace.keysIn(nodes.of(shard).keyspace());
     }
 
     private static Value value(DatabaseKey key, Reply reply, ExpiryTimes expiries) throws RetryLaterException {

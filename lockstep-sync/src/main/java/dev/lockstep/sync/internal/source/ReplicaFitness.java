@@ -37,17 +37,15 @@ enum ReplicaFitness {
     static @Nullable String doubtAboutKeys(InfoText info, InfoText primary) {
         if (String.valueOf(info.field("master_replid")).equals(primary.field("master_replid"))) {
             long apart = Math.abs(primary.number("master_repl_offset", 0) - info.number("master_repl_offset", 0));
-            if (Math.abs(keys(primary) - keys(info)) > Keyspace.mostKeysNamedIn(apart)) {
-                return "it has " + keys(info) + " keys, and its primary has " + keys(primary);
+            long keys = Keyspace.keysIn(Keyspace.of(info));
+            long expected = Keyspace.keysIn(Keyspace.of(primary));
+            if (Math.abs(expected - keys) > Keyspace.mostKeysNamedIn(apart)) {
+                return "it has " + keys + " keys, and its primary has " + expected;
             }
         }
         if (info.number("evicted_keys", 0) > 0) {
             return "it has evicted keys (if only as a primary, run CONFIG RESETSTAT on it)";
         }
         return "0".equals(info.field("slave_read_only")) ? "it accepts writes (replica-read-only no)" : null;
-    }
-
-    private static long keys(InfoText info) {
-        return Keyspace.of(info).stream().mapToLong(Keyspace::keys).sum();
     }
 }

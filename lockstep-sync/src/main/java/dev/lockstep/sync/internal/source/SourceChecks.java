@@ -70,7 +70,7 @@ public final class SourceChecks {
             return data;
         }
         List<Keyspace> databases = Keyspace.of(server.info());
-        long keys = databases.stream().mapToLong(Keyspace::keys).sum();
+        long keys = Keyspace.keysIn(databases);
         long expiring = databases.stream().mapToLong(Keyspace::expires).sum();
         return keys == 0 || (expiring < keys && server.number("evicted_keys") == 0) ? 0 : data / keys * expiring;
     }
