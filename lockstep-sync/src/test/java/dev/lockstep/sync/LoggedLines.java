@@ -11,19 +11,19 @@ import java.util.stream.Stream;
 import org.slf4j.LoggerFactory;
 
 /** Collects what a logger says, also for the tests that run at the same time. */
-final class LoggedLines extends AppenderBase<ILoggingEvent> implements AutoCloseable {
+public final class LoggedLines extends AppenderBase<ILoggingEvent> implements AutoCloseable {
 
     private final List<String> lines = new CopyOnWriteArrayList<>();
     private final Logger logger;
 
-    LoggedLines(String name) {
+    public LoggedLines(String name) {
         // While another thread sets SLF4J up, it hands out stand-ins.
         logger = (Logger) await().until(() -> LoggerFactory.getLogger(name), Logger.class::isInstance);
         start();
         logger.addAppender(this);
     }
 
-    boolean hasLineWith(String... words) {
+    public boolean hasLineWith(String... words) {
         return lines.stream().anyMatch(line -> Stream.of(words).allMatch(line::contains));
     }
 

@@ -74,6 +74,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
     private boolean saveFailed;
     private ReplicaFitness fitness = ReplicaFitness.FIT;
     private @Nullable String doubtAboutKeys;
+    private boolean keysUncompared;
     private @Nullable ReplicationInfo server;
 
     PsyncConnection(
@@ -116,15 +117,34 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         link().ask(CommandWords.of("INFO"), reply -> {
             InfoText info = reply.info();
             saveFailed = "err".equals(info.field("rdb_last_bgsave_status"));
-            if ("slave".equals(info.field("role"))) {
-                owner.askPrimary(primary -> {
-                    doubtAboutKeys = ReplicaFitness.doubtAboutKeys(info, primary);
-                    sendHandshake(ReplicaHandshake.of(info));
-                });
-            } else {
+            ReplicationInfo seen = reply.replication();
+            if (seen == null || seen.role() == Role.PRIMARY) {
                 sendHandshake(ReplicaHandshake.of(info));
+            } else if (offersToContinue(seen, info)) {
+                // Waiting for the primary could cost the place in the replica's backlog.
+                greetReplica(info, new InfoText(""));
+            } else {
+                owner.askPrimary(primary -> greetReplica(info, primary));
             }
         });
+    }
+
+    /** Whether the node's backlog has the spool's next byte, so that no snapshot is needed. */
+    private boolean offersToContinue(ReplicationInfo seen, InfoText info) {
+        Generation current = spool.current();
+        if (current == null || !current.canContinue() || !current.isContinuedBy(seen)) {
+            return false;
+        }
+        long last = current.history().equals(seen.position().history())
+                ? seen.position().offset()
+                : current.history().equals(seen.parentHistory()) ? seen.parentCut() : -1;
+        return current.end() <= last && current.end() + 1 >= info.number("repl_backlog_first_byte_offset", 0);
+    }
+
+    private void greetReplica(InfoText info, InfoText primary) {
+        keysUncompared = !ReplicaFitness.canCompareKeys(info, primary);
+        doubtAboutKeys = ReplicaFitness.doubtAboutKeys(info, primary);
+        sendHandshake(ReplicaHandshake.of(info));
     }
 
     private void sendHandshake(List<CommandWords> commands) {
@@ -241,6 +261,12 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         }
         if (leaveIfKeysMayDiffer()) {
             return;
+        }
+        if (keysUncompared) {
+            LOG.warn(
+                    "The snapshot comes from the replica {}, whose number of keys could not be compared with its"
+                            + " primary's. Check with lockstep verify",
+                    node);
         }
         Generation before = generation;
         String why = before == null

@@ -28,6 +28,10 @@ enum ReplicaFitness {
         return position.history().equals(seen.parentHistory()) ? BRANCHED : FOREIGN;
     }
 
+    static boolean canCompareKeys(InfoText info, InfoText primary) {
+        return String.valueOf(info.field("master_replid")).equals(primary.field("master_replid"));
+    }
+
     /**
      * Why a replica's snapshot may differ from its primary's; null if nothing suggests that. Its stream is good anyway, because it passes
      * on the primary's bytes.
@@ -35,7 +39,7 @@ enum ReplicaFitness {
      * @param primary empty if the primary has not answered
      */
     static @Nullable String doubtAboutKeys(InfoText info, InfoText primary) {
-        if (String.valueOf(info.field("master_replid")).equals(primary.field("master_replid"))) {
+        if (canCompareKeys(info, primary)) {
             long apart = Math.abs(primary.number("master_repl_offset", 0) - info.number("master_repl_offset", 0));
             long keys = Keyspace.keysIn(Keyspace.of(info));
             long expected = Keyspace.keysIn(Keyspace.of(primary));

@@ -23,7 +23,6 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -44,7 +43,7 @@ class PsyncSourceTest {
         return receive(peer::address, folder);
     }
 
-    private static Received receive(Supplier<@Nullable NodeAddress> nodes, Path folder) {
+    private static Received receive(PsyncSource.Nodes nodes, Path folder) {
         return new Received(Deployment.parse("redis://127.0.0.1"), nodes, folder, Received.LARGE);
     }
 

@@ -28,8 +28,6 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /** A source that receives from real servers, its spool, and all its events. */
 public final class Received implements AutoCloseable, SourceListener {
@@ -42,7 +40,7 @@ public final class Received implements AutoCloseable, SourceListener {
     final List<Generation> copies = new CopyOnWriteArrayList<>();
     private final EventLoopGroup loops = ServerLinkOpener.loops("received", 1);
 
-    Received(Deployment deployment, Supplier<@Nullable NodeAddress> nodes, Path folder, SpoolLimits limits) {
+    Received(Deployment deployment, PsyncSource.Nodes nodes, Path folder, SpoolLimits limits) {
         this(
                 deployment,
                 nodes,
@@ -55,14 +53,9 @@ public final class Received implements AutoCloseable, SourceListener {
                         PsyncName.USUAL));
     }
 
-    Received(
-            Deployment deployment,
-            Supplier<@Nullable NodeAddress> nodes,
-            Path folder,
-            SpoolLimits limits,
-            SourceSettings settings) {
+    Received(Deployment deployment, PsyncSource.Nodes nodes, Path folder, SpoolLimits limits, SourceSettings settings) {
         spool = Spool.open(folder, limits);
-        source = new PsyncSource(new ServerLinkOpener(deployment), loops.next(), nodes::get, spool, settings, this);
+        source = new PsyncSource(new ServerLinkOpener(deployment), loops.next(), nodes, spool, settings, this);
         source.start();
     }
 
