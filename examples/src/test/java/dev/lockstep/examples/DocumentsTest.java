@@ -136,6 +136,7 @@ class DocumentsTest {
                 "docs/database.md",
                 "docs/database.zh-CN.md",
                 "docs/client.md",
+                "docs/spring.md",
                 "docs/testing.md"
             })
     void theCodeOfTheDocumentsIsThatOfTheExamples(String document) {
@@ -147,6 +148,8 @@ class DocumentsTest {
                 .results()
                 .map(block -> block.group(1).strip())
                 .filter(block -> !block.contains("@WithLocalRedis")) // a sketch of an annotation
+                .filter(block -> !block.startsWith("RestClient ")) // a sketch of two clients
+                .filter(block -> !block.startsWith("package shop;")) // .ci/parts/spring builds it
                 .toList();
 
         assertThat(shown).isNotEmpty();

@@ -19,6 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.autoconfigure.data.redis.LettuceClientConfigurationBuilderCustomizer;
 import org.springframework.context.ApplicationContext;
+import org.springframework.context.annotation.Bean;
 import org.springframework.data.redis.connection.RedisConfiguration;
 import org.springframework.data.redis.connection.RedisConnection;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
@@ -112,22 +113,31 @@ class ClusterAddressIT {
     @ParameterizedTest
     @ValueSource(strings = {"spring.data.redis.host=%s", "spring.data.redis.cluster.nodes=%s:%d"})
     void aProviderOfCredentialsServesAllConnections(String property) {
-        RedisCredentialsProviderFactory tokens = new RedisCredentialsProviderFactory() {
-            @Override
-            public RedisCredentialsProvider createCredentialsProvider(RedisConfiguration configuration) {
-                return RedisCredentialsProvider.from(() -> RedisCredentials.just(null, "t0ken"));
-            }
-        };
         try (LocalDeployment servers =
                 LocalRedis.cluster().shards(3).replicas(0).password("t0ken").start()) {
             LocalServer node = servers.primaries().get(0);
             Storefront.listeningAt(node.port())
                     .withPropertyValues(property.formatted(node.host(), node.port()))
                     .withBean(
-                            LettuceClientConfigurationBuilderCustomizer.class,
-                            () -> lettuce -> lettuce.redisCredentialsProviderFactory(tokens))
+                            RedisCredentialsProvider.class,
+                            () -> RedisCredentialsProvider.from(() -> RedisCredentials.just(null, "t0ken")))
+                    .withUserConfiguration(Credentials.class)
                     .run(ClusterAddressIT::works);
         }
+    }
+
+    static class Credentials {
+        // [readme]
+        @Bean
+        LettuceClientConfigurationBuilderCustomizer login(RedisCredentialsProvider tokens) {
+            return lettuce -> lettuce.redisCredentialsProviderFactory(new RedisCredentialsProviderFactory() {
+                @Override
+                public RedisCredentialsProvider createCredentialsProvider(RedisConfiguration redis) {
+                    return tokens;
+                }
+            });
+        }
+        // [/readme]
     }
 
     @Test
