@@ -167,7 +167,7 @@ public final class DrillTotals {
         text.append(" The sources took %s writes. The drills killed `sync` %s times, %s of them during a full copy."
                 .formatted(sum(drills, "writes"), sum(drills, "kills"), sum(drills, "killsInFullCopy")));
         head("The drills looked for", List.of("Examined", "Found"));
-        grouped("findings", "judge")
+        grouped("findings", "label")
                 .forEach((check, findings) ->
                         row(capitalised(check), List.of(sum(findings, "judged"), sum(findings, "found"))));
     }

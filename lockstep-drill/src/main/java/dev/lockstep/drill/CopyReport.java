@@ -100,7 +100,7 @@ public final class CopyReport {
         for (CopyResult.Judged one : result.findings()) {
             rows.add(
                     "<tr><td>%s</td><td class=\"%s\">%s</td><td>%s</td></tr>",
-                    one.judge(),
+                    one.label(),
                     one.found() > 0 ? "bad" : "zero",
                     Words.number(one.found()),
                     Words.number(one.judged()));
@@ -111,7 +111,7 @@ public final class CopyReport {
     private static void addEvidence(ReportPage page, CopyResult result) {
         for (CopyResult.Judged one : result.findings()) {
             if (one.found() > 0) {
-                page.evidence(one.judge(), Words.number(one.found()), one.evidence());
+                page.evidence(one.label(), Words.number(one.found()), one.evidence());
             }
         }
         if (result.verdict().kind() == Verdict.Kind.UNKNOWN) {

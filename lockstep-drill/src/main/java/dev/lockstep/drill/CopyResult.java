@@ -114,6 +114,11 @@ public record CopyResult(
         public Judged {
             evidence = List.copyOf(evidence);
         }
+
+        /** What the wrong items are, for people. Programs match {@link #judge()}, which stays the same in every release. */
+        public String label() {
+            return judge.equals("in step at the end") ? "copies that were still behind at the end" : judge;
+        }
     }
 
     public CopyResult {
@@ -236,7 +241,7 @@ public record CopyResult(
                     .append(" full copies of a member\n");
         }
         findings.forEach(one -> {
-            text.append("  ").append(one.judge()).append(": ");
+            text.append("  ").append(one.label()).append(": ");
             text.append(Words.number(one.found())).append(" of ").append(Words.number(one.judged()));
             text.append(one.found() == 0 ? "\n" : " wrong\n");
             one.evidence().forEach(line -> text.append("    ").append(line).append('\n'));

@@ -58,6 +58,13 @@ class CopyReportTest {
     }
 
     @Test
+    void aCopyThatHasCaughtUpDoesNotReadAsOneThatIsBehind() {
+        CopyResult caughtUp = result(good.verdict(), new Judged("in step at the end", 1, 0, List.of()));
+        assertThat(caughtUp.text()).contains("copies that were still behind at the end: 0 of 1");
+        assertThat(CopyReport.html(caughtUp)).contains("copies that were still behind at the end");
+    }
+
+    @Test
     void showsTheEvidence() {
         CopyResult bad = result(
                 new Verdict(Verdict.Kind.INVALID, List.of("1 keys that differ, such as: <key> is missing")),

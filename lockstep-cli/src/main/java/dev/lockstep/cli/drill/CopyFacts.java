@@ -31,10 +31,13 @@ record CopyFacts(
         long killsInFullCopy,
         long caughtUpMillis,
         List<FaultFacts> faults,
-        List<CopyResult.Judged> findings,
+        List<JudgedFacts> findings,
         long sourceDistanceMillis,
         long targetDistanceMillis,
         @Nullable CutOverFacts cutOver) {
+
+    /** As {@link CopyResult.Judged}. */
+    record JudgedFacts(String judge, String label, long judged, long found, List<String> evidence) {}
 
     /** As {@link CopyResult.CutOver}. */
     record CutOverFacts(boolean done, boolean sourcePauses, long tookMillis, long downMillis, List<String> steps) {}
@@ -65,7 +68,10 @@ record CopyFacts(
                 result.killsInFullCopy(),
                 result.figures().caughtUpMillis(),
                 result.struck().stream().map(CopyFacts::fault).toList(),
-                result.findings(),
+                result.findings().stream()
+                        .map(one ->
+                                new JudgedFacts(one.judge(), one.label(), one.judged(), one.found(), one.evidence()))
+                        .toList(),
                 result.distances().source().toMillis(),
                 result.distances().target().toMillis(),
                 cutOver(result.cutOver()));

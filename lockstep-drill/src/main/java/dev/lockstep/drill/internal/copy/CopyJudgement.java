@@ -144,7 +144,7 @@ final class CopyJudgement {
     Verdict verdict() {
         List<String> wrong = findings.stream()
                 .filter(one -> one.found() > 0)
-                .map(one -> one.found() + " " + one.judge()
+                .map(one -> one.found() + " " + one.label()
                         + (one.evidence().isEmpty()
                                 ? ""
                                 : ", such as: " + one.evidence().get(0)))
