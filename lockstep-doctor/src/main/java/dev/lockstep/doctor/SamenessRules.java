@@ -99,10 +99,7 @@ final class SamenessRules {
         if (own == null || leads == null) {
             return replica.keys() != 0;
         }
-        String history = own.position().history();
-        long shared = history.equals(leads.position().history())
-                ? leads.position().offset()
-                : history.equals(leads.parentHistory()) ? leads.parentCut() : -1;
+        long shared = leads.offsetIn(own.position().history());
         return replica.keys() != 0 && own.position().offset() > shared;
     }
 

@@ -100,6 +100,14 @@ public record ReplicationInfo(
                 replicas);
     }
 
+    /** Up to which offset the node holds a history: its own, or the parent of that. -1 for any other history. */
+    public long offsetIn(String history) {
+        if (history.equals(position.history())) {
+            return position.offset();
+        }
+        return history.equals(parentHistory) ? parentCut : -1;
+    }
+
     /** The same with every address as this process reaches it. */
     ReplicationInfo translated(UnaryOperator<NodeAddress> translation) {
         List<AttachedReplica> reached = replicas.stream()

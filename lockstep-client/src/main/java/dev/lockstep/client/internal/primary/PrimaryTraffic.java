@@ -352,10 +352,8 @@ final class PrimaryTraffic implements NodeLink.Traffic, Attempt.Own {
         if (last == null || info.role() != Role.REPLICA) {
             return null;
         }
-        Position end = last.history().equals(info.parentHistory())
-                ? new Position(last.history(), info.parentCut())
-                : info.position();
-        return end.history().equals(last.history()) && end.offset() > 0 && end.offset() >= last.offset() ? end : null;
+        long end = info.offsetIn(last.history());
+        return end > 0 && end >= last.offset() ? new Position(last.history(), end) : null;
     }
 
     /**

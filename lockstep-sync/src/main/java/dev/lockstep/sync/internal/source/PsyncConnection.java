@@ -135,9 +135,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         if (current == null || !current.canContinue() || !current.isContinuedBy(seen)) {
             return false;
         }
-        long last = current.history().equals(seen.position().history())
-                ? seen.position().offset()
-                : current.history().equals(seen.parentHistory()) ? seen.parentCut() : -1;
+        long last = seen.offsetIn(current.history());
         return current.end() <= last && current.end() + 1 >= info.number("repl_backlog_first_byte_offset", 0);
     }
 
