@@ -32,11 +32,9 @@ final class Salvage {
     static @Nullable RestorePoint of(BackupFolder backup, Instant until) throws IOException {
         Map<Integer, Piece> furthest = new TreeMap<>();
         for (Run run : backup.runs()) {
-            if (run.hasSnapshotFile() && !run.index().begun().isAfter(until)) {
-                furthest.merge(
-                        run.shard(),
-                        piece(run, backup.files().byClock, until),
-                        (older, newer) -> isBetter(older, newer) ? older : newer);
+            Piece piece = run.hasSnapshotFile() ? piece(run, backup.files().byClock, until) : null;
+            if (piece != null) {
+                furthest.merge(run.shard(), piece, (older, newer) -> isBetter(older, newer, until) ? older : newer);
             }
         }
         List<Piece> pieces = new ArrayList<>(furthest.values());
@@ -73,13 +71,20 @@ final class Salvage {
         return shards.isEmpty() ? null : new RestorePoint(latest, false, null, shards, List.of(), leftOut);
     }
 
-    /** Runs overlap, so a damaged one may end before the one that it followed. */
-    private static boolean isBetter(Piece older, Piece newer) {
+    /** Runs overlap, so a damaged or a late one may end before the one that it followed. */
+    private static boolean isBetter(Piece older, Piece newer, Instant until) {
+        boolean mayEndEarly = newer.run.damage() != null || isLate(newer.run, until);
         return older.run.intactEnd() >= 0
-                && (newer.run.intactEnd() < 0 || (newer.run.damage() != null && older.time.isAfter(newer.time)));
+                && (newer.run.intactEnd() < 0 || (mayEndEarly && older.time.isAfter(newer.time)));
     }
 
-    private static Piece piece(Run run, List<MomentFile> files, Instant until) throws IOException {
+    private static boolean isLate(Run run, Instant until) {
+        return run.index().begun().isAfter(until);
+    }
+
+    /** Null for a late run, unless it holds an earlier moment: a snapshot arrives some time after the server took it. */
+    private static @Nullable Piece piece(Run run, List<MomentFile> files, Instant until) throws IOException {
+        boolean isLate = isLate(run, until);
         EndMark closed = run.lastClosed(mark -> !mark.time().isAfter(until));
         long offset = Math.min(
                 Math.max(run.start(), run.intactEnd()),
@@ -99,10 +104,11 @@ final class Salvage {
                     .reduce((earlier, later) -> later)
                     .orElse(file.first());
             RecordedMoment.Part part = moment.shards().get(shard);
-            return run.holds(part.position()) && part.position().offset() > offset
-                    ? new Piece(run, part.position().offset(), moment.time(), part.slots(), moment.time())
-                    : new Piece(run, offset, run.writtenAt(offset), part.slots(), moment.time());
+            if (run.holds(part.position()) && (isLate || part.position().offset() > offset)) {
+                return new Piece(run, part.position().offset(), moment.time(), part.slots(), moment.time());
+            }
+            return isLate ? null : new Piece(run, offset, run.writtenAt(offset), part.slots(), moment.time());
         }
-        return new Piece(run, offset, run.writtenAt(offset), null, Instant.EPOCH);
+        return isLate ? null : new Piece(run, offset, run.writtenAt(offset), null, Instant.EPOCH);
     }
 }

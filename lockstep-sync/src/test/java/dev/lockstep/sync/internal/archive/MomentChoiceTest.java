@@ -184,6 +184,27 @@ class MomentChoiceTest {
                 .isEqualTo(16_384);
     }
 
+    @ParameterizedTest
+    @CsvSource({"false", "true"})
+    void aSalvageTakesASnapshotThatArrivedAfterItsMoment(boolean hasOlderRun) throws Exception {
+        if (hasOlderRun) {
+            MadeBackup.night(folder(), START.minus(Duration.ofDays(1)), null, "sunday");
+        }
+        Instant moment;
+        try (MadeBackup made = new MadeBackup(folder(), START)) {
+            moment = made.moment().time();
+            made.now = moment.plusMillis(20);
+            made.shard(0).snapshot("monday").write("SET", "key", "late");
+            made.stop();
+        }
+        MadeBackup.night(folder(), START.plus(Duration.ofDays(1)), null, "tuesday");
+
+        RestorePoint point = new MomentChoice(BackupFolder.open(folder()), true).at(moment.plusMillis(1), 0);
+
+        assertThat(MadeBackup.data(point)).isEqualTo("0-16383:monday;");
+        assertThat(point.salvaged()).containsExactly("What was written to shard-0 after " + moment);
+    }
+
     @Test
     void writesAfterTheLastMomentAreTold() throws Exception {
         try (MadeBackup made = new MadeBackup(folder(), START)) {
