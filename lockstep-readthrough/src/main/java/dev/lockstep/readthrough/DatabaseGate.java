@@ -19,6 +19,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
@@ -297,9 +298,10 @@ final class DatabaseGate implements Gate, AutoCloseable {
 
     /** Closes the gate for writers who cannot reach the primaries of these slots. */
     KnownGate close(Collection<Integer> slots) throws SQLException {
+        AtomicBoolean warned = new AtomicBoolean(); // the change is tried again while a transaction holds the row
         return update(known -> {
             GateState away = GateDecision.away(known.gate(), slots, numbers.get());
-            if (!away.equals(known.gate())) {
+            if (!away.equals(known.gate()) && !warned.getAndSet(true)) {
                 log.warn("Redis cannot be reached, or refuses to delete: commits continue without it, and reads ask the"
                         + " database until it is back");
             }

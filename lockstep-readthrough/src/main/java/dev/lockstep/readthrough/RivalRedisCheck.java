@@ -4,7 +4,9 @@ import dev.lockstep.readthrough.GateDecision.SeenShard;
 import dev.lockstep.readthrough.GateState.Statement;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 
 /**
  * Detects that another process keeps undoing what this process wrote to the gate, though Redis has not changed. Then two
@@ -15,9 +17,12 @@ final class RivalRedisCheck {
     /** After a failover another process may briefly restore the old history. */
     private static final int MANY = 3;
 
-    private final Map<String, Integer> named = new HashMap<>();
+    private record Naming(int slot, String history) {}
 
-    /** Counts a change of the gate by this process. Returns true, once per history, if it was needed too often. */
+    /** The numbers of the statements that a naming was to replace. A change that is tried again finds the same number. */
+    private final Map<Naming, Set<String>> replaced = new HashMap<>();
+
+    /** Counts a change that this process tries. Returns true, once, if the same slots have needed it too often. */
     boolean isOneTooMany(GateState before, GateState after, Collection<SeenShard> sights) {
         boolean many = false;
         for (Statement now : after.statements()) {
@@ -25,7 +30,9 @@ final class RivalRedisCheck {
             boolean foreign = !old.isClosed()
                     && sights.stream().noneMatch(sight -> sight.history().equals(old.history()));
             if (foreign && !now.isClosed() && !now.history().equals(old.history())) {
-                many |= named.merge(now.history(), 1, Integer::sum) == MANY;
+                Set<String> numbers =
+                        replaced.computeIfAbsent(new Naming(now.from(), now.history()), first -> new HashSet<>());
+                many |= numbers.size() < MANY && numbers.add(old.number()) && numbers.size() == MANY;
             }
         }
         return many;

@@ -11,8 +11,10 @@ class RivalRedisCheckTest {
 
     private static final List<SeenShard> OURS = List.of(new SeenShard(SlotRange.ALL, "A", null));
 
-    private static GateState gate(String history) {
-        return GateState.NEW.named(SlotRange.ALL, history, "n" + history);
+    private int numbers;
+
+    private GateState gate(String history) {
+        return GateState.NEW.named(SlotRange.ALL, history, "n" + numbers++);
     }
 
     @Test
@@ -31,6 +33,26 @@ class RivalRedisCheckTest {
         assertThat(contest.isOneTooMany(gate("B"), gate("A"), OURS))
                 .as("told once")
                 .isFalse();
+    }
+
+    @Test
+    void aChangeThatWaitsForTheRowIsNoContest() {
+        RivalRedisCheck contest = new RivalRedisCheck();
+        GateState held = gate("B");
+        for (int attempt = 0; attempt < 9; attempt++) {
+            assertThat(contest.isOneTooMany(held, gate("A"), OURS)).isFalse();
+        }
+    }
+
+    @Test
+    void aFailoverOfAShardWithManyRangesIsNoContest() {
+        GateState before = gate("A");
+        GateState after = before;
+        for (int slot = 0; slot < 90; slot += 10) {
+            before = before.named(new SlotRange(slot, slot), "B", "moved" + slot);
+            after = after.named(new SlotRange(slot, slot), "C", "promoted");
+        }
+        assertThat(new RivalRedisCheck().isOneTooMany(before, after, OURS)).isFalse();
     }
 
     @Test
