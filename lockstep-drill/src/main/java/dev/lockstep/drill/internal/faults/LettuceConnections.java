@@ -8,6 +8,7 @@ import io.lettuce.core.ClientOptions;
 import io.lettuce.core.MaintNotificationsConfig;
 import io.lettuce.core.ReadFrom;
 import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisException;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.TimeoutOptions;
 import io.lettuce.core.api.StatefulConnection;
@@ -28,6 +29,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 
 /**
  * Plain Lettuce's connections to a drilled deployment, as its documentation advises for it.
@@ -46,6 +48,7 @@ public record LettuceConnections(
     private static final String TWO_CONNECTIONS =
             "one connection with ReadFrom.MASTER and one with ReadFrom.REPLICA_PREFERRED";
     private static final Duration REFRESH = Duration.ofSeconds(5);
+    private static final int ATTEMPTS = 10;
 
     /**
      * @param timeout of each call
@@ -73,8 +76,9 @@ public record LettuceConnections(
                 settings.add("RESP2 and no greeting with CLIENT, at which the proxy would close the connection");
             }
             client.setOptions(options.build());
-            List<RedisCommands<String, String>> each =
-                    uris.stream().map(uri -> client.connect(uri).sync()).toList();
+            List<RedisCommands<String, String>> each = uris.stream()
+                    .map(uri -> connected(() -> client.connect(uri)).sync())
+                    .toList();
             return new LettuceConnections(each.get(0), each.get(each.size() - 1), settings, end);
         } catch (RuntimeException e) {
             end.run();
@@ -91,10 +95,10 @@ public record LettuceConnections(
                 .build());
         try {
             StatefulRedisMasterReplicaConnection<String, String> primary =
-                    MasterReplica.connect(client, StringCodec.UTF8, uri);
+                    connected(() -> MasterReplica.connect(client, StringCodec.UTF8, uri));
             primary.setReadFrom(ReadFrom.MASTER);
             StatefulRedisMasterReplicaConnection<String, String> replicas =
-                    MasterReplica.connect(client, StringCodec.UTF8, uri);
+                    connected(() -> MasterReplica.connect(client, StringCodec.UTF8, uri));
             replicas.setReadFrom(ReadFrom.REPLICA_PREFERRED);
             List<String> settings = settings(primary.getTimeout(), "MasterReplica.connect, " + TWO_CONNECTIONS);
             return new LettuceConnections(
@@ -116,9 +120,9 @@ public record LettuceConnections(
                         .build())
                 .build());
         try {
-            StatefulRedisClusterConnection<String, String> primary = client.connect(StringCodec.UTF8);
+            StatefulRedisClusterConnection<String, String> primary = connected(() -> client.connect(StringCodec.UTF8));
             primary.setReadFrom(ReadFrom.MASTER);
-            StatefulRedisClusterConnection<String, String> replicas = client.connect(StringCodec.UTF8);
+            StatefulRedisClusterConnection<String, String> replicas = connected(() -> client.connect(StringCodec.UTF8));
             replicas.setReadFrom(ReadFrom.REPLICA_PREFERRED);
             List<String> settings = settings(
                     primary.getTimeout(),
@@ -130,6 +134,19 @@ public record LettuceConnections(
         } catch (RuntimeException e) {
             shutdown(client, resources);
             throw e;
+        }
+    }
+
+    /** Lettuce gives a handshake only the timeout of a call, which a cold JVM on a busy machine can exceed. */
+    private static <C> C connected(Supplier<C> connect) {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                return connect.get();
+            } catch (RedisException e) {
+                if (attempt == ATTEMPTS || Thread.currentThread().isInterrupted()) {
+                    throw e;
+                }
+            }
         }
     }
 
