@@ -68,6 +68,8 @@ public final class Log {
     private static void install(LoggerContext context, String pattern, Level lockstepLevel) {
         append(context, pattern);
         context.getLogger(Logger.ROOT_LOGGER_NAME).setLevel(Level.ERROR);
+        // The client of MySQL's binary log writes to the JDK's own log, several lines for each connection.
+        java.util.logging.Logger.getLogger("").setLevel(java.util.logging.Level.SEVERE);
         context.getLogger("dev.lockstep").setLevel(lockstepLevel);
     }
 
