@@ -104,8 +104,11 @@ final class Salvage {
                     .reduce((earlier, later) -> later)
                     .orElse(file.first());
             RecordedMoment.Part part = moment.shards().get(shard);
-            if (run.holds(part.position()) && (isLate || part.position().offset() > offset)) {
-                return new Piece(run, part.position().offset(), moment.time(), part.slots(), moment.time());
+            long atMoment = part.position().offset();
+            boolean goesFurther =
+                    atMoment > offset || (atMoment == offset && moment.time().isAfter(run.writtenAt(offset)));
+            if (run.holds(part.position()) && (isLate || goesFurther)) {
+                return new Piece(run, atMoment, moment.time(), part.slots(), moment.time());
             }
             return isLate ? null : new Piece(run, offset, run.writtenAt(offset), part.slots(), moment.time());
         }

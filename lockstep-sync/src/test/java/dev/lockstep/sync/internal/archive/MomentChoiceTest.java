@@ -48,7 +48,7 @@ class MomentChoiceTest {
                 .hasMessageContainingAll("is missing", "can restore is " + monday, "--salvage");
         assertThat(FolderCheck.of(folder(), LoadListener.NONE).restores()).isEmpty();
         assertThat(MadeBackup.data(MadeBackup.choice(folder()).at(monday, 0))).isEqualTo("0-16383:monday;");
-        assertThat(salvaged(folder()).salvaged()).anyMatch(text -> text.contains("written to shard-0 after " + START));
+        assertThat(salvaged(folder()).salvaged()).anyMatch(text -> text.contains("written to shard-0 after " + monday));
     }
 
     @Test
