@@ -110,7 +110,7 @@ class UnfitReplicaIT {
                 await().atMost(BOUND).until(() -> sync.progress().lanes().get(0).lagBytes() > 10_000);
                 primary.kill();
 
-                Copies.awaitTrouble(sync, BOUND, "no node answers");
+                Copies.awaitTrouble(sync, BOUND, "neither the primary nor a replica");
                 assertThat(Copies.count(target, "order:")).isEqualTo(100);
             }
         }

@@ -48,8 +48,9 @@ public final class PsyncSources {
                         ? null
                         : settings.psync()
                                 .nodeToReplicate(withoutReplicas(shard, avoided))
-                                .orElseThrow(() ->
-                                        new OperatorNeededException("no node answers: " + ShardNodes.describe(shard)));
+                                .orElseThrow(() -> new OperatorNeededException(
+                                        "neither the primary nor a replica that is in sync answers: "
+                                                + ShardNodes.describe(shard)));
             }
 
             @Override
