@@ -48,6 +48,7 @@ class PageSentencesTest {
                 "RetryLaterException|unanswered|slotsMoving|SlotsMovedException|Trouble|hindered|setback|startOver",
                 sources("sync", ".*")));
         MADE.addAll(Sentences.passedTo("hindrance", sources("sync", "ShardCopy")));
+        MADE.addAll(Sentences.passedTo("OperatorNeededException", sources("sync", "PsyncSources")));
         MADE.addAll(Sentences.passedTo("Comparison", sources("cli", "RepeatedComparison")));
 
         Pattern entry = Pattern.compile("(?m)^(\\+ )?(\\S.*)\\n +(.+)");

@@ -351,8 +351,8 @@ The run {} is missing, or its index
     {1} 中完整的行共 {2} 字节，应当是 {3}
 no node answers
     没有节点响应
-neither the primary nor a replica that is in sync answers
-    主节点没有响应，也没有保持同步的副本响应
+neither the primary nor a replica that is in sync answers: {}
+    主节点没有响应，也没有保持同步的副本响应：{1}
 shard {} has no primary
     分片 {1} 没有主节点
 a new full copy begins, since {}
