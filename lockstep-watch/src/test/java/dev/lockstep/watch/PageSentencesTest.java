@@ -41,14 +41,16 @@ class PageSentencesTest {
                                 "Abilities|AdminConnection|AnnouncedAddress|ConnectionStyle|Credentials|Diagnosis|Electorate|FileText"
                                         + "|FollowDecision|HandshakeLimit|InfoText|ProblemText|Node|NodeProbe|OneShard|PrimaryDecision"
                                         + "|ProbeConnection|Problem|Promise|SecretFile|SentinelProbe|ServerProbe|Shard|TopologyWatcher")));
-        MADE.addAll(Sentences.in(sources(
-                "sync", "PsyncConnection|PsyncRefusal|PsyncSource|RetryLaterException|ServerLinkOpener|ShardArrival")));
+        MADE.addAll(
+                Sentences.in(
+                        sources(
+                                "sync",
+                                "PsyncConnection|PsyncRefusal|PsyncSource|RetryLaterException|ServerLinkOpener|ShardArrival|ShardNodes")));
         MADE.addAll(Sentences.in(sources("sync", "ClosedFiles|FolderReader|CheckedText")));
         MADE.addAll(Sentences.passedTo(
                 "RetryLaterException|unanswered|slotsMoving|SlotsMovedException|Trouble|hindered|setback|startOver",
                 sources("sync", ".*")));
         MADE.addAll(Sentences.passedTo("hindrance", sources("sync", "ShardCopy")));
-        MADE.addAll(Sentences.passedTo("OperatorNeededException", sources("sync", "PsyncSources")));
         MADE.addAll(Sentences.passedTo("Comparison", sources("cli", "RepeatedComparison")));
 
         Pattern entry = Pattern.compile("(?m)^(\\+ )?(\\S.*)\\n +(.+)");

@@ -349,10 +349,10 @@ The run {} is missing, or its index
     备份段 {1} 或它的索引缺失
 {} has {} bytes in whole lines instead of {}
     {1} 中完整的行共 {2} 字节，应当是 {3}
-no node answers
-    没有节点响应
 neither the primary nor a replica that is in sync answers: {}
     主节点没有响应，也没有保持同步的副本响应：{1}
+no node of it is known
+    它的节点均未知
 shard {} has no primary
     分片 {1} 没有主节点
 a new full copy begins, since {}

@@ -60,7 +60,7 @@ public final class BackupSource implements AutoCloseable {
         return new TrueNames(name -> {
             NodeAddress node = nodesToReplicate().stream()
                     .findFirst()
-                    .orElseThrow(() -> new RetryLaterException("no node answers"));
+                    .orElseThrow(() -> new RetryLaterException(ShardNodes.whyNoneToReplicate(shards())));
             try (ServerConnection probe = source.probe(node)) {
                 return probe.askOrError("COMMAND", "INFO", name);
             }
@@ -69,15 +69,14 @@ public final class BackupSource implements AutoCloseable {
 
     /** Checks that a backup can read the source without harming it, and takes the folder. */
     public Archive open(Path folder, Instant now) throws IOException, RetryLaterException, InterruptedException {
-        List<NodeAddress> nodes = nodesToReplicate();
-        PsyncOffer offer = PsyncOffer.of(source, nodes, options.psync);
+        PsyncOffer offer = PsyncOffer.of(source, shards(), options.psync);
         if (offer.verdict() == PsyncOffer.Verdict.REFUSED) {
             throw new SyncException(
                     "A backup needs PSYNC, and " + offer.why() + ". Grant the user +psync and +replconf."
                             + " If the service forbids them, copy it to a server of your own with sync, and back that up");
         }
         String clusterNodes = "";
-        for (NodeAddress node : nodes) {
+        for (NodeAddress node : nodesToReplicate()) {
             try (ServerConnection probe = source.probe(node)) {
                 ServerFacts facts = probe.facts();
                 if (facts.text("role").equals("master")) {

@@ -70,13 +70,7 @@ public final class PreflightRun {
         if (options.way == Way.KEY_BY_KEY) {
             return new PsyncOffer(PsyncOffer.Verdict.UNKNOWN, "it was not asked");
         }
-        List<NodeAddress> nodes = source.shardsWithSlots().stream()
-                .flatMap(shard -> options.psync.nodeToReplicate(shard).stream())
-                .toList();
-        // A shard without a node that answers may be the one that refuses.
-        return nodes.size() < source.shardsWithSlots().size()
-                ? new PsyncOffer(PsyncOffer.Verdict.NOT_READY, "no node of a shard of the source answers")
-                : PsyncOffer.of(source, nodes, options.psync);
+        return PsyncOffer.of(source, source.shardsWithSlots(), options.psync);
     }
 
     /** @param storedRecord the target's record of a copy from this source */

@@ -6,6 +6,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Shard;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
@@ -54,6 +55,12 @@ public final class ShardNodes {
                 .findFirst();
     }
 
+    /** Why none of these shards has a node to replicate from, as text for the user, with the first shard as an example. */
+    public static String whyNoneToReplicate(List<Shard> shards) {
+        return "neither the primary nor a replica that is in sync answers: "
+                + describe(shards.stream().limit(1).flatMap(Shard::nodes));
+    }
+
     /** The history of a shard's primary, and the one that it continues. */
     public static Set<String> histories(Shard shard) {
         Node primary = shard.primary();
@@ -69,7 +76,11 @@ public final class ShardNodes {
 
     /** What is known of the nodes of a shard, as text for the user. */
     public static String describe(Shard shard) {
-        String nodes = shard.nodes().map(Node::toString).collect(Collectors.joining("; "));
+        return describe(shard.nodes());
+    }
+
+    private static String describe(Stream<Node> known) {
+        String nodes = known.map(Node::toString).collect(Collectors.joining("; "));
         return nodes.isEmpty() ? "no node of it is known" : nodes;
     }
 }

@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.server.PsyncName;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
@@ -40,12 +41,14 @@ public record PsyncOffer(Verdict verdict, String why) {
         REFUSED
     }
 
-    /** The worst offer of these nodes. */
-    public static PsyncOffer of(ServerAccess source, List<NodeAddress> nodes, PsyncName name)
-            throws InterruptedException {
-        PsyncOffer worst = nodes.isEmpty() ? new PsyncOffer(Verdict.NOT_READY, "no node answers") : OFFERED;
-        for (NodeAddress node : nodes) {
-            PsyncOffer offer = new Trial(source, node, name.at(node)).offer();
+    /** The worst offer of these shards. One without a node to ask is not ready, since it may be the one that refuses. */
+    public static PsyncOffer of(ServerAccess source, List<Shard> shards, PsyncName name) throws InterruptedException {
+        PsyncOffer worst = shards.isEmpty() ? new PsyncOffer(Verdict.NOT_READY, "no shard is known") : OFFERED;
+        for (Shard shard : shards) {
+            NodeAddress node = name.nodeToReplicate(shard).orElse(null);
+            PsyncOffer offer = node == null
+                    ? new PsyncOffer(Verdict.NOT_READY, ShardNodes.whyNoneToReplicate(List.of(shard)))
+                    : new Trial(source, node, name.at(node)).offer();
             if (offer.verdict == Verdict.REFUSED) {
                 return offer;
             }

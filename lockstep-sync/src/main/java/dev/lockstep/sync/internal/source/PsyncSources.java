@@ -48,9 +48,8 @@ public final class PsyncSources {
                         ? null
                         : settings.psync()
                                 .nodeToReplicate(withoutReplicas(shard, avoided))
-                                .orElseThrow(() -> new OperatorNeededException(
-                                        "neither the primary nor a replica that is in sync answers: "
-                                                + ShardNodes.describe(shard)));
+                                .orElseThrow(() ->
+                                        new OperatorNeededException(ShardNodes.whyNoneToReplicate(List.of(shard))));
             }
 
             @Override
