@@ -33,6 +33,12 @@
       <optional>true</optional>
     </dependency>
 
+    <dependency>
+      <groupId>ch.qos.logback</groupId>
+      <artifactId>logback-classic</artifactId>
+      <optional>true</optional>
+    </dependency>
+
     <!-- Runs classes whose tests fail, to see what the extension adds to the failure. -->
     <dependency>
       <groupId>org.junit.platform</groupId>

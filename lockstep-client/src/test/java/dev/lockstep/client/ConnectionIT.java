@@ -10,6 +10,7 @@ import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.local.internal.log.LogLines;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.RedisFuture;
 import io.lettuce.core.ScriptOutputType;
@@ -138,7 +139,7 @@ class ConnectionIT {
 
             LocalServer server = retired.dataNodes().get(0);
             assertThat(server.command("INFO", "replication")).asString().contains("role:slave");
-            assertThat(log.lines)
+            assertThat(log.lines())
                     .filteredOn(line -> line.contains(" reached " + server.host() + ":" + server.port() + ","))
                     .singleElement()
                     .asString()

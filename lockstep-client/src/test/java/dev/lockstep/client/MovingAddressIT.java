@@ -9,6 +9,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalEndpoint;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.local.internal.log.LogLines;
 import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisFuture;
 import io.lettuce.core.XReadArgs;
@@ -321,7 +322,7 @@ class MovingAddressIT {
 
         await("the subscriber")
                 .until(() -> service.first.command("PUBLISH", "news", "1").equals(1L));
-        assertThat(log.lines).noneMatch(line -> line.contains(":" + endpoint.port() + " leads to two primaries"));
+        assertThat(log.lines()).noneMatch(line -> line.contains(":" + endpoint.port() + " leads to two primaries"));
     }
 
     @Test

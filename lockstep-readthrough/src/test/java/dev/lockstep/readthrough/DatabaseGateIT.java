@@ -4,12 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.filter.Filter;
-import ch.qos.logback.core.read.ListAppender;
-import ch.qos.logback.core.spi.FilterReply;
 import com.zaxxer.hikari.HikariDataSource;
+import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
@@ -22,7 +18,6 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.slf4j.LoggerFactory;
 
 /** What the gate of a process does when Redis has another history, in a database that is real. */
 class DatabaseGateIT {
@@ -85,28 +80,18 @@ class DatabaseGateIT {
 
     @Test
     void aWriterThatWaitsForTheRowWarnsOnce() throws Exception {
-        Logger logger = (Logger) LoggerFactory.getLogger(DatabaseGate.class);
-        ListAppender<ILoggingEvent> lines = new ListAppender<>();
-        lines.addFilter(new Filter<>() {
-            private final Thread writer = Thread.currentThread();
-
-            @Override
-            public FilterReply decide(ILoggingEvent event) {
-                return writer.equals(Thread.currentThread()) ? FilterReply.ACCEPT : FilterReply.DENY;
-            }
-        });
-        lines.start();
-        logger.addAppender(lines);
-        try (DatabaseGate gate = gate();
+        String writer = Thread.currentThread().getName();
+        try (LogLines log = new LogLines(DatabaseGate.class.getName());
+                DatabaseGate gate = gate();
                 var holder = database.open()) {
             holder.setAutoCommit(false);
             holder.createStatement().execute("select state from lockstep_gate for update");
 
             assertThatThrownBy(() -> gate.close(List.of(5))).hasMessageContaining("an open transaction holds it");
 
-            assertThat(lines.list).hasSize(1);
-        } finally {
-            logger.detachAppender(lines);
+            assertThat(log.events())
+                    .filteredOn(event -> event.getThreadName().equals(writer))
+                    .hasSize(1);
         }
     }
 

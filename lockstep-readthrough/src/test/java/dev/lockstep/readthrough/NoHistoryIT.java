@@ -79,7 +79,7 @@ class NoHistoryIT {
     }
 
     private static long warnings(Pod pod) {
-        return pod.log.stream()
+        return pod.log.lines().stream()
                 .filter(line -> line.startsWith("Never-older caches keep nothing"))
                 .count();
     }

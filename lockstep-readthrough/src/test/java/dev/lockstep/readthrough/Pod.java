@@ -3,22 +3,17 @@ package dev.lockstep.readthrough;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.AppenderBase;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.internal.log.LogLines;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CopyOnWriteArrayList;
 import javax.sql.DataSource;
-import org.slf4j.LoggerFactory;
 
 /** An application with a Redis of its own, built from the public API alone. Closes what it has opened. */
 final class Pod implements AutoCloseable {
@@ -29,20 +24,7 @@ final class Pod implements AutoCloseable {
     final Lockstep redis =
             add(Lockstep.connect(add(LocalRedis.standalone().start()).uri()));
     /** Of all tests that run meanwhile: look for the name of a cache. */
-    final List<String> log = new CopyOnWriteArrayList<>();
-
-    Pod() {
-        Logger logger = (Logger) LoggerFactory.getLogger(CachedDatabase.class);
-        AppenderBase<ILoggingEvent> lines = new AppenderBase<>() {
-            @Override
-            protected void append(ILoggingEvent event) {
-                log.add(event.getFormattedMessage());
-            }
-        };
-        lines.start();
-        logger.addAppender(lines);
-        open.push(() -> logger.detachAppender(lines));
-    }
+    final LogLines log = add(new LogLines(CachedDatabase.class.getName()));
 
     <T extends AutoCloseable> T add(T resource) {
         open.push(resource);

@@ -45,7 +45,7 @@ class ReadCostsIT {
                 .until(() -> {
                     Pod.commit(writer, prices, 1, price.incrementAndGet());
                     assertThat(prices.get(1)).isEqualTo(price.get());
-                    return pod.log.stream().anyMatch(line -> line.startsWith("A key of the cache busy"))
+                    return pod.log.lines().stream().anyMatch(line -> line.startsWith("A key of the cache busy"))
                             && pod.redis.primary().sync().get("busy:1") == null;
                 });
 
@@ -70,7 +70,7 @@ class ReadCostsIT {
         var reports = slow("endless", 300, Pod.NUMBERS.longestLoad(Duration.ofMillis(100)));
 
         await().until(() -> reports.get(1) == 1
-                && pod.log.stream()
+                && pod.log.lines().stream()
                         .anyMatch(
                                 line -> line.matches("A value of the cache endless took .* longestLoad is 100 ms.*")));
 

@@ -116,7 +116,7 @@ class UpgradeIT {
                 .cache("prices", ReadThroughIT::price, Pod.NUMBERS);
 
         Pod.awaitHit(prices, 1, 10);
-        assertThat(pod.log).anyMatch(line -> line.startsWith("Emptying the table") && line.contains(user));
+        assertThat(pod.log.lines()).anyMatch(line -> line.startsWith("Emptying the table") && line.contains(user));
     }
 
     @ParameterizedTest
@@ -148,7 +148,7 @@ class UpgradeIT {
         BigDecimal renamed = new BigDecimal("7.50");
         assertThat(items.get(renamed)).isEqualTo(loaded);
         assertThat(redis.keys("items:7*")).isEmpty();
-        String advice = pod.log.stream()
+        String advice = pod.log.lines().stream()
                 .filter(line -> line.startsWith("Keys of the cache items"))
                 .findFirst()
                 .orElseThrow();

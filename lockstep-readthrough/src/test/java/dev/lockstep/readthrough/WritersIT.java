@@ -149,17 +149,17 @@ class WritersIT {
         var prices = pod.prices(database, "mistaken");
         Connection transaction = pod.transaction(database);
         Pod.commit(transaction, prices, 1, 11);
-        assertThat(pod.log).noneMatch(line -> line.contains("mistaken"));
+        assertThat(pod.log.lines()).noneMatch(line -> line.contains("mistaken"));
 
         prices.changed(List.of(1));
         prices.changed(List.of(2));
-        assertThat(pod.log)
+        assertThat(pod.log.lines())
                 .filteredOn(line -> line.startsWith("changed() was called on the cache mistaken"))
                 .hasSize(1);
 
         if (database.kind == Database.POSTGRESQL) {
             prices.changing(transaction, 1);
-            assertThat(pod.log)
+            assertThat(pod.log.lines())
                     .anyMatch(line -> line.contains("mistaken was called in a transaction that has written nothing"));
         }
     }

@@ -9,6 +9,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalEndpoint;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.sync.internal.preflight.Waiting;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
@@ -84,7 +85,7 @@ class StartChecksIT {
 
     @Test
     void aBusyTargetIsAwaitedAndThenChecked() throws Exception {
-        try (LoggedLines log = new LoggedLines(Waiting.class.getName());
+        try (LogLines log = new LogLines(Waiting.class.getName());
                 LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone()
                         .config("lua-time-limit", "1")

@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.topology.TopologyWatcher;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -96,7 +97,7 @@ class UnfitReplicaIT {
 
     @Test
     void aReplicaIsDetachedAndFlushedBeforeThePrimaryDies() throws InterruptedException {
-        try (LoggedLines log = new LoggedLines(TopologyWatcher.class.getName());
+        try (LogLines log = new LogLines(TopologyWatcher.class.getName());
                 LocalDeployment source = LocalRedis.standalone().replicas(1).start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             LocalServer replica = filledReplica(source);
@@ -118,7 +119,7 @@ class UnfitReplicaIT {
 
     @Test
     void withoutSentinelsTheCopyFollowsAPromotedReplicaAndWarnsOfItsUri() throws InterruptedException {
-        try (LoggedLines log = new LoggedLines("dev.lockstep.sync.internal.server.OutdatedUri");
+        try (LogLines log = new LogLines("dev.lockstep.sync.internal.server.OutdatedUri");
                 LocalDeployment source = LocalRedis.standalone().replicas(1).start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             LocalServer replica = filledReplica(source);

@@ -4,40 +4,27 @@ import static dev.lockstep.topology.Watched.until;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.AppenderBase;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.local.internal.log.LogLines;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.DefaultClientResources;
 import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.slf4j.LoggerFactory;
 
 /** What the log says about a primary that is away. */
 @Tag("long")
 class OutageIT {
 
-    /** Keeps the lines of one shard; other tests write to the same logger. */
-    private static final class Lines extends AppenderBase<ILoggingEvent> {
-        private final List<String> told = new CopyOnWriteArrayList<>();
-        private final String shard;
-
-        Lines(String shard) {
-            this.shard = shard;
-        }
-
-        @Override
-        protected void append(ILoggingEvent event) {
-            if (event.getLevel().isGreaterOrEqual(Level.INFO)
-                    && event.getFormattedMessage().startsWith("Shard " + shard + " ")) {
-                told.add(event.getLevel() + " " + event.getFormattedMessage());
-            }
-        }
+    /** The lines of one shard; other tests write to the same logger. */
+    private static List<String> told(LogLines log, String shard) {
+        return log.events()
+                .filter(event -> event.getLevel().isGreaterOrEqual(Level.INFO)
+                        && event.getFormattedMessage().startsWith("Shard " + shard + " "))
+                .map(event -> event.getLevel() + " " + event.getFormattedMessage())
+                .toList();
     }
 
     @Test
@@ -45,24 +32,19 @@ class OutageIT {
         try (Watched watched = new Watched(LocalRedis.standalone())) {
             LocalServer primary = watched.servers.primary();
             String name = watched.shard().name();
-            Lines lines = new Lines(name);
-            Logger logger = (Logger) LoggerFactory.getLogger(ShardWatch.class);
-            lines.start();
-            logger.addAppender(lines);
-            try {
+            LogLines log = new LogLines(ShardWatch.class.getName());
+            try (log) {
                 primary.pause();
-                until("the warning", () -> !lines.told.isEmpty());
+                until("the warning", () -> !told(log, name).isEmpty());
                 primary.resume();
-                until("the end", () -> lines.told.size() > 1);
-            } finally {
-                logger.detachAppender(lines);
+                until("the end", () -> told(log, name).size() > 1);
             }
 
-            assertThat(lines.told).hasSize(2);
-            assertThat(lines.told.get(0))
+            assertThat(told(log, name)).hasSize(2);
+            assertThat(told(log, name).get(0))
                     .startsWith("WARN Shard " + name + " has a primary that does not answer, " + name + ": ")
                     .endsWith("; no other has taken over");
-            assertThat(lines.told.get(1))
+            assertThat(told(log, name).get(1))
                     .matches("INFO Shard " + name + " has a primary that answers again, after \\d+\\.\\d s");
         }
     }
@@ -73,20 +55,18 @@ class OutageIT {
         try (LocalDeployment servers =
                 LocalRedis.standalone().password("secret").start()) {
             String name = servers.primary().host() + ":" + servers.primary().port();
-            Lines lines = new Lines(name);
-            Logger logger = (Logger) LoggerFactory.getLogger(ShardWatch.class);
-            lines.start();
-            logger.addAppender(lines);
+            LogLines log = new LogLines(ShardWatch.class.getName());
             ClientResources resources = DefaultClientResources.create();
-            try (TopologyWatcher watcher = TopologyWatcher.openLater(Deployment.parse("redis://" + name), resources)) {
-                until("the warning", () -> !lines.told.isEmpty());
+            try (log;
+                    TopologyWatcher watcher =
+                            TopologyWatcher.openLater(Deployment.parse("redis://" + name), resources)) {
+                until("the warning", () -> !told(log, name).isEmpty());
                 assertThat(watcher.problem()).isNotEmpty();
             } finally {
-                logger.detachAppender(lines);
                 resources.shutdown();
             }
 
-            assertThat(lines.told.get(0))
+            assertThat(told(log, name).get(0))
                     .startsWith("WARN Shard " + name + " has no primary yet")
                     .contains("it wants a password and none was given");
         }

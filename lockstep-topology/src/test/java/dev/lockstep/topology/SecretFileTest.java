@@ -3,9 +3,7 @@ package dev.lockstep.topology;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
+import dev.lockstep.local.internal.log.LogLines;
 import java.io.IOException;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
@@ -19,7 +17,6 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.slf4j.LoggerFactory;
 
 @DisabledOnOs(OS.WINDOWS)
 class SecretFileTest {
@@ -59,27 +56,22 @@ class SecretFileTest {
 
     @Test
     void what_everybody_may_read_is_warned_of_once() throws IOException {
-        Logger logger = (Logger) LoggerFactory.getLogger(SecretFile.class);
-        ListAppender<ILoggingEvent> log = new ListAppender<>();
-        log.start();
-        logger.addAppender(log);
-        try {
+        try (LogLines log = new LogLines(SecretFile.class.getName())) {
             file("r--r-----", "s3cret".getBytes(StandardCharsets.UTF_8)).read();
-            assertThat(log.list).isEmpty();
+            assertThat(log.lines()).isEmpty();
 
             Files.delete(dir.resolve("secret"));
             SecretFile open = file("rw-r--r--", "s3cret".getBytes(StandardCharsets.UTF_8));
             open.read();
             open.read();
             new SecretFile("other", dir.resolve("secret"), "").read();
-        } finally {
-            logger.detachAppender(log);
-        }
 
-        assertThat(log.list).hasSize(1);
-        assertThat(log.list.get(0).getFormattedMessage())
-                .contains("every user", "chmod o-r", "0440")
-                .doesNotContain("s3cret");
+            assertThat(log.lines())
+                    .singleElement()
+                    .asString()
+                    .contains("every user", "chmod o-r", "0440")
+                    .doesNotContain("s3cret");
+        }
     }
 
     @ParameterizedTest

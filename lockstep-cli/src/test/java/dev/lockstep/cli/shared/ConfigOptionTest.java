@@ -2,11 +2,9 @@ package dev.lockstep.cli.shared;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import dev.lockstep.cli.Main;
 import dev.lockstep.cli.Run;
+import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.sync.Member;
 import java.io.IOException;
 import java.nio.charset.Charset;
@@ -19,7 +17,6 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.slf4j.LoggerFactory;
 import picocli.CommandLine.ParseResult;
 
 /** Options from a file. */
@@ -150,17 +147,11 @@ class ConfigOptionTest {
             spool   | ~other/spool | only a shell expands ~other
             """)
     void aDoubtfulValueIsTakenAsItIsWithAWarning(String key, String value, String warning) throws IOException {
-        Logger logger = (Logger) LoggerFactory.getLogger("dev.lockstep");
-        ListAppender<ILoggingEvent> log = new ListAppender<>();
-        log.start();
-        logger.addAppender(log);
-        try {
+        try (LogLines log = new LogLines("dev.lockstep")) {
             ParseResult parsed = parse("sync", "--config", file(PAIR + key + ": " + value + "\n"));
             assertThat(values(parsed, "--" + key)).containsExactly(value);
-        } finally {
-            logger.detachAppender(log);
+            assertThat(log.lines()).anyMatch(line -> line.contains(warning));
         }
-        assertThat(log.list).extracting(ILoggingEvent::getFormattedMessage).anyMatch(line -> line.contains(warning));
     }
 
     @Test

@@ -7,12 +7,11 @@ import static org.awaitility.Awaitility.await;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import com.zaxxer.hikari.HikariDataSource;
 import com.zaxxer.hikari.pool.ProxyConnection;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.spring.Released;
 import java.io.IOException;
@@ -21,7 +20,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -201,19 +199,14 @@ class DatabaseCacheIT {
 
     @Test
     void springBootsTemplateLogsItsStatementsUnderSpringsName() {
-        Logger log = (Logger) LoggerFactory.getLogger(JdbcTemplate.class);
-        ListAppender<ILoggingEvent> lines = new ListAppender<>();
-        lines.list = new CopyOnWriteArrayList<>(); // other tests log there too
-        lines.start();
-        log.addAppender(lines);
-        log.setLevel(Level.DEBUG);
-        try {
+        Logger logger = (Logger) LoggerFactory.getLogger(JdbcTemplate.class);
+        logger.setLevel(Level.DEBUG);
+        try (LogLines log = new LogLines(logger.getName())) {
             shop.getBean(JdbcTemplate.class).execute("select 4711");
+            assertThat(log.lines()).anyMatch(line -> line.contains("select 4711"));
         } finally {
-            log.setLevel(null);
-            log.detachAppender(lines);
+            logger.setLevel(null);
         }
-        assertThat(lines.list).anyMatch(line -> line.getFormattedMessage().contains("select 4711"));
     }
 
     @Test

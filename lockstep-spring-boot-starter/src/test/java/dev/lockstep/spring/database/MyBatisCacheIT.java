@@ -2,13 +2,10 @@ package dev.lockstep.spring.database;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.internal.log.LogLines;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
 import javax.sql.DataSource;
 import org.apache.ibatis.annotations.Param;
@@ -20,7 +17,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.mybatis.spring.SqlSessionFactoryBean;
 import org.mybatis.spring.SqlSessionTemplate;
-import org.slf4j.LoggerFactory;
 import org.springframework.cache.Cache;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.annotation.CacheEvict;
@@ -101,10 +97,8 @@ class MyBatisCacheIT {
 
     @Test
     void aFactoryThatIsNoBeanIsWatchedAndARollbackIsNoLateChange() {
-        ListAppender<ILoggingEvent> lines = new ListAppender<>();
-        lines.list = new CopyOnWriteArrayList<>(); // other tests log there too
-        lines.start();
-        try (LocalDeployment redis = LocalRedis.standalone().start();
+        try (LogLines log = new LogLines(DatabaseCache.class.getName());
+                LocalDeployment redis = LocalRedis.standalone().start();
                 ConfigurableApplicationContext shop = Shop.start(
                         redis,
                         Shop.database(),
@@ -118,19 +112,15 @@ class MyBatisCacheIT {
                             .getDataSource())
                     .isNotSameAs(shop.getBean(DataSource.class));
 
-            ((Logger) LoggerFactory.getLogger(DatabaseCache.class)).addAppender(lines);
             Cache cache = Shop.cache(shop, "undone");
-            Predicate<ILoggingEvent> isLate =
-                    line -> line.getFormattedMessage().startsWith("The cache undone was changed outside");
+            Predicate<String> isLate = line -> line.startsWith("The cache undone was changed outside");
             new TransactionTemplate(shop.getBean(PlatformTransactionManager.class)).executeWithoutResult(status -> {
                 cache.evict(1);
                 status.setRollbackOnly();
             });
-            assertThat(lines.list).noneMatch(isLate);
+            assertThat(log.lines()).noneMatch(isLate);
             cache.evict(1);
-            assertThat(lines.list).anyMatch(isLate);
-        } finally {
-            lines.stop();
+            assertThat(log.lines()).anyMatch(isLate);
         }
     }
 

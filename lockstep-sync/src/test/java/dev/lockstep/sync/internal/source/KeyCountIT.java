@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.LoggedLines;
+import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
@@ -25,7 +25,7 @@ class KeyCountIT {
 
     @Test
     void onlyASnapshotWaitsForThePrimary() {
-        try (LoggedLines log = new LoggedLines(PsyncConnection.class.getName());
+        try (LogLines log = new LogLines(PsyncConnection.class.getName());
                 LocalDeployment servers = LocalRedis.standalone().replicas(1).start()) {
             LocalServer primary = servers.primary();
             LocalServer replica = servers.replicas().get(0);
@@ -43,7 +43,7 @@ class KeyCountIT {
 
     @Test
     void aSnapshotBesideAFrozenPrimaryComesWithAWarning() {
-        try (LoggedLines log = new LoggedLines(PsyncConnection.class.getName());
+        try (LogLines log = new LogLines(PsyncConnection.class.getName());
                 LocalDeployment servers = LocalRedis.standalone().replicas(1).start()) {
             LocalServer primary = servers.primary();
             LocalServer replica = servers.replicas().get(0);

@@ -1,0 +1,51 @@
+package dev.lockstep.local.internal.log;
+
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.AppenderBase;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
+import org.slf4j.LoggerFactory;
+import org.slf4j.helpers.SubstituteLoggerFactory;
+
+/** Collects what a class or a package logs until it is closed, also for other tests that run meanwhile. Thread-safe. */
+public final class LogLines implements AutoCloseable {
+
+    private final List<ILoggingEvent> events = new CopyOnWriteArrayList<>();
+    private final AppenderBase<ILoggingEvent> appender = new AppenderBase<>() {
+        @Override
+        protected void append(ILoggingEvent event) {
+            event.prepareForDeferredProcessing(); // or it would name the thread that reads it
+            events.add(event);
+        }
+    };
+    private final Logger logger;
+
+    public LogLines(String loggerName) {
+        // While another thread sets SLF4J up, it hands out stand-ins.
+        while (LoggerFactory.getILoggerFactory() instanceof SubstituteLoggerFactory) {
+            Thread.onSpinWait();
+        }
+        logger = (Logger) LoggerFactory.getLogger(loggerName);
+        appender.start();
+        logger.addAppender(appender);
+    }
+
+    public Stream<ILoggingEvent> events() {
+        return events.stream();
+    }
+
+    public List<String> lines() {
+        return events().map(ILoggingEvent::getFormattedMessage).toList();
+    }
+
+    public boolean hasLineWith(String... words) {
+        return lines().stream().anyMatch(line -> Stream.of(words).allMatch(line::contains));
+    }
+
+    @Override
+    public void close() {
+        logger.detachAppender(appender);
+    }
+}
