@@ -32,6 +32,7 @@ final class FolderReader {
 
     final FolderHead head;
     final List<Run> runs = new ArrayList<>();
+    final List<UnindexedRun> unindexed = new ArrayList<>();
     final List<MomentFile> byClock = new ArrayList<>();
     final List<MomentFile> named = new ArrayList<>();
     /** The files that are missing or cannot be read to their end. A run with a readable index reports its own damage. */
@@ -138,6 +139,9 @@ final class FolderReader {
             readRun(shard, serial, run); // a running backup has just replaced an index
         } else if (Files.exists(run)) {
             runs.addAll(found);
+            if (found.isEmpty()) {
+                unindexed.add(new UnindexedRun(shard, serial, run));
+            }
             damage.addAll(wrong);
             wasCopiedEarly |= found.stream().anyMatch(Run::wasCopiedEarly);
         }

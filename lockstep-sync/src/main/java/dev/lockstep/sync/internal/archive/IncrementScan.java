@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
+import java.util.Locale;
 import java.util.OptionalLong;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedInputStream;
@@ -30,15 +31,28 @@ final class IncrementScan {
      * @param bytes how many hold the sound units that end at the offset or before it
      * @param end the last place that is known to be sound; null if there is none
      * @param damage why the scan ended early; null if it did not
+     * @param flush the first one in those bytes; null if they have none
      */
     record Result(
-            long bytes, @Nullable EndMark end, @Nullable String damage) {}
+            long bytes,
+            @Nullable EndMark end,
+            @Nullable String damage,
+            @Nullable Flush flush) {}
+
+    /**
+     * A FLUSHALL or a FLUSHDB.
+     *
+     * @param at its first byte
+     * @param after the last mark before it; null if the file has none there
+     */
+    record Flush(String command, long at, @Nullable EndMark after) {}
 
     private final RunFile file;
     private final CheckedInputStream in;
     private long at;
     private long soundBytes;
     private @Nullable EndMark end;
+    private @Nullable Flush flush;
 
     private IncrementScan(RunFile file, InputStream in) {
         this.file = file;
@@ -47,22 +61,32 @@ final class IncrementScan {
 
     /** @param written how many bytes of the file count */
     static Result upTo(RunFile file, long written, long offset) throws IOException {
+        return upTo(file, written, offset, Instant.MAX);
+    }
+
+    /** @param time it also stops before the first mark that was written later */
+    static Result upTo(RunFile file, long written, long offset, Instant time) throws IOException {
         IncrementScan scan = null;
         try (InputStream in = DataFile.stream(file.plain())) {
             scan = new IncrementScan(file, in);
-            scan.find(written, offset);
-            return new Result(scan.soundBytes, scan.end, null);
+            scan.find(written, offset, time);
+            return new Result(scan.soundBytes, scan.end, null, scan.soundFlush());
         } catch (IllegalArgumentException | EOFException | ZipException e) {
             long soundBytes = scan == null ? 0 : scan.soundBytes;
             return new Result(
                     soundBytes,
                     scan == null ? null : scan.end,
                     file.onDisk() + " is damaged after byte " + soundBytes + ": "
-                            + (e instanceof EOFException ? "it ends within a command" : e.getMessage()));
+                            + (e instanceof EOFException ? "it ends within a command" : e.getMessage()),
+                    scan == null ? null : scan.soundFlush());
         }
     }
 
-    private void find(long written, long wanted) throws IOException {
+    private @Nullable Flush soundFlush() {
+        return flush != null && flush.at < soundBytes ? flush : null;
+    }
+
+    private void find(long written, long wanted, Instant time) throws IOException {
         long found = 0;
         long offset = file.start();
         long statedOffset = -1;
@@ -73,6 +97,9 @@ final class IncrementScan {
             String line = line();
             if (line.startsWith(EndMark.WORD)) {
                 EndMark mark = EndMark.parse(line, from, OptionalLong.of(crc));
+                if (mark.time().isAfter(time)) {
+                    return;
+                }
                 end = mark;
                 soundBytes = found;
                 if (mark.offset() >= wanted) {
@@ -82,6 +109,9 @@ final class IncrementScan {
                 statedOffset = CheckedText.number(line.substring(OFFSET.length()));
             } else if (!line.startsWith("#")) {
                 String name = command(number(line, '*'));
+                if (flush == null && (name.equalsIgnoreCase("FLUSHALL") || name.equalsIgnoreCase("FLUSHDB"))) {
+                    flush = new Flush(name.toUpperCase(Locale.ROOT), from, end);
+                }
                 offset += at - from;
                 transaction = name.equalsIgnoreCase("MULTI") || (transaction && !name.equalsIgnoreCase("EXEC"));
                 if (transaction || name.equalsIgnoreCase("SELECT")) {
@@ -109,7 +139,7 @@ final class IncrementScan {
         String name = "";
         for (long i = 0; i < words; i++) {
             long length = number(line(), '$');
-            if (i == 0 && length <= "SELECT".length()) {
+            if (i == 0 && length <= "FLUSHALL".length()) {
                 name = new String(in.readNBytes((int) length), StandardCharsets.ISO_8859_1);
             } else {
                 in.skipNBytes(length);

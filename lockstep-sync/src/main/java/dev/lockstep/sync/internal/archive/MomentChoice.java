@@ -373,7 +373,7 @@ public final class MomentChoice {
     }
 
     private String orSalvage() {
-        return salvages || backup.runs().isEmpty() ? "" : LAST_RESORT;
+        return salvages || (backup.runs().isEmpty() && backup.files().unindexed.isEmpty()) ? "" : LAST_RESORT;
     }
 
     /** @param near the times of moments within a stretch, of which the timeline has only the ends */

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiConsumer;
@@ -255,8 +256,38 @@ public final class Run {
                 .time();
     }
 
+    /** The last mark that the backup wrote up to a time, or else the end of the snapshot. Reads one increment at most. */
+    EndMark lastMark(Instant until) throws IOException {
+        EndMark closed = lastClosed(mark -> !mark.time().isAfter(until));
+        for (RunFile file : needed(intactEnd())) {
+            if (file.hasMarks() && file.start() == closed.offset()) {
+                return Objects.requireNonNullElse(
+                        IncrementScan.upTo(file, written(file), intactEnd(), until)
+                                .end(),
+                        closed);
+            }
+        }
+        return closed;
+    }
+
+    /** The first flush up to an offset that it {@link #holds}, with the last mark before it. Reads all increments up to there. */
+    void findFlush(long offset, BiConsumer<String, EndMark> found) throws IOException {
+        for (RunFile file : needed(offset)) {
+            IncrementScan.Flush flush = file.hasMarks()
+                    ? IncrementScan.upTo(file, written(file), offset).flush()
+                    : null;
+            if (flush != null) {
+                found.accept(
+                        flush.command(),
+                        Objects.requireNonNullElse(
+                                flush.after(), files.get(file.number() - 1).closedAt()));
+                return;
+            }
+        }
+    }
+
     /** The last end of a closed file that meets a condition, or else that of the snapshot. */
-    EndMark lastClosed(Predicate<EndMark> wanted) {
+    private EndMark lastClosed(Predicate<EndMark> wanted) {
         return files.stream()
                 .filter(file ->
                         file.number() == 0 || (file.isClosed() && file.hasMarks() && wanted.test(file.closedAt())))

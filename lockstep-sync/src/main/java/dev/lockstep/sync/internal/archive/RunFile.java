@@ -63,7 +63,11 @@ record RunFile(Path plain, int number, long start, @Nullable EndMark end, String
 
     /** The increments of format 1 have none. */
     boolean hasMarks() {
-        return name().contains("-");
+        return hasMarks(plain);
+    }
+
+    static boolean hasMarks(Path file) {
+        return file.getFileName().toString().contains("-");
     }
 
     String name() {

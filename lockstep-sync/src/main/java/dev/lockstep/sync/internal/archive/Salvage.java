@@ -3,14 +3,19 @@ package dev.lockstep.sync.internal.archive;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.topology.SlotRange;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The last resort where a backup has no moment: each shard by itself, as far as its runs go. */
@@ -23,6 +28,17 @@ final class Salvage {
     private record Piece(
             Run run, long offset, Instant time, @Nullable ShardSlots slots, Instant seenAt) {}
 
+    /** One shard of a moment. */
+    private record Seen(Instant time, RecordedMoment.Part part) {
+        static Seen in(RecordedMoment moment, int shard) {
+            return new Seen(moment.time(), moment.shards().get(shard));
+        }
+
+        long offset() {
+            return part.position().offset();
+        }
+    }
+
     private Salvage() {}
 
     /**
@@ -31,7 +47,7 @@ final class Salvage {
      */
     static @Nullable RestorePoint of(BackupFolder backup, Instant until) throws IOException {
         Map<Integer, Piece> furthest = new TreeMap<>();
-        for (Run run : backup.runs()) {
+        for (Run run : runs(backup)) {
             Piece piece = run.hasSnapshotFile() ? piece(run, backup.files().byClock, until) : null;
             if (piece != null) {
                 furthest.merge(run.shard(), piece, (older, newer) -> isBetter(older, newer, until) ? older : newer);
@@ -43,6 +59,8 @@ final class Salvage {
 
         List<RestorePoint.Shard> shards = new ArrayList<>();
         List<String> leftOut = new ArrayList<>(backup.damage());
+        List<String> warnings = new ArrayList<>();
+        Map<Path, String> damage = new LinkedHashMap<>();
         BitSet lacking = SlotSets.all();
         Instant latest = Instant.EPOCH;
         for (Piece piece : pieces) {
@@ -59,36 +77,110 @@ final class Salvage {
             others.andNot(owned);
             shards.add(RestorePoint.Shard.of(
                     piece.run,
-                    piece.run.upTo(piece.offset, (file, damage) -> leftOut.add(damage)),
+                    piece.run.upTo(piece.offset, damage::put),
                     new ShardSlots(SlotRange.of(owned), SlotRange.of(others))));
-            leftOut.add("What was written to " + Run.SHARD + piece.run.shard() + " after " + piece.time);
+            // The folder does not know the damage of a run without an index.
+            Optional.ofNullable(piece.run.damage())
+                    .filter(text -> !leftOut.contains(text))
+                    .ifPresent(leftOut::add);
+            String name = Run.SHARD + piece.run.shard();
+            boolean isOneOfSeveral = piece.slots == null ? pieces.size() > 1 : !known.equals(ShardSlots.ALL);
+            leftOut.add("What was written to " + name + " after " + piece.time
+                    + (isOneOfSeveral ? ", and any keys that moved there since" : ""));
+            piece.run.findFlush(
+                    piece.offset,
+                    (command, before) -> warnings.add("This salvage repeats a " + command + " of " + name
+                            + ". To leave it out, choose " + before.time() + " or an earlier time with --until"));
             latest = piece.time.isAfter(latest) ? piece.time : latest;
         }
+        // A piece ends before such damage, so its time is wrong, and another run may go further.
+        List<Path> unforeseen = damage.keySet().stream()
+                .filter(file ->
+                        RunFile.hasMarks(file) && !backup.files().damagedFiles.contains(file))
+                .toList();
+        if (!unforeseen.isEmpty()) {
+            return of(backup.withDamaged(unforeseen), until);
+        }
+        leftOut.addAll(damage.values());
         if (!lacking.isEmpty() && pieces.stream().allMatch(piece -> piece.slots != null)) {
             leftOut.add("The keys of the slots " + SlotRange.text(SlotRange.of(lacking))
-                    + ", of which there is no whole snapshot");
+                    + ", of which no snapshot can be used, and any keys that were moving to their shard");
         }
-        return shards.isEmpty() ? null : new RestorePoint(latest, false, null, shards, List.of(), leftOut);
+        return shards.isEmpty() ? null : new RestorePoint(latest, false, null, shards, warnings, leftOut);
     }
 
-    /** Runs overlap, so a damaged or a late one may end before the one that it followed. */
+    /** Oldest first, including those that have lost their index. */
+    private static List<Run> runs(BackupFolder backup) throws IOException {
+        List<Run> runs = new ArrayList<>(backup.runs());
+        for (UnindexedRun run : backup.files().unindexed) {
+            run.rebuild(backup.files().damagedFiles).ifPresent(runs::add);
+        }
+        runs.sort(Comparator.comparing(Run::serial));
+        return runs;
+    }
+
+    /** Runs overlap, so one may end before the one that it followed. */
     private static boolean isBetter(Piece older, Piece newer, Instant until) {
         boolean mayEndEarly = newer.run.damage() != null || isLate(newer.run, until);
-        return older.run.intactEnd() >= 0
-                && (newer.run.intactEnd() < 0 || (mayEndEarly && older.time.isAfter(newer.time)));
+        boolean goesFurther =
+                older.run.index().history().equals(newer.run.index().history())
+                        ? older.offset > newer.offset
+                        : mayEndEarly && older.time.isAfter(newer.time);
+        return older.run.intactEnd() >= 0 && (newer.run.intactEnd() < 0 || goesFurther);
     }
 
     private static boolean isLate(Run run, Instant until) {
         return run.index().begun().isAfter(until);
     }
 
-    /** Null for a late run, unless it holds an earlier moment: a snapshot arrives some time after the server took it. */
+    /** Null for a late run, unless an earlier moment has reached it: a snapshot arrives some time after the server took it. */
     private static @Nullable Piece piece(Run run, List<MomentFile> files, Instant until) throws IOException {
-        boolean isLate = isLate(run, until);
-        EndMark closed = run.lastClosed(mark -> !mark.time().isAfter(until));
-        long offset = Math.min(
-                Math.max(run.start(), run.intactEnd()),
-                run.writtenAt().isAfter(until) ? closed.offset() : Long.MAX_VALUE);
+        Seen last = lastSeen(run, files, seen -> !seen.time.isAfter(until));
+        boolean isReached = last != null && run.index().passes(last.part.position());
+        if (isLate(run, until) && !isReached) {
+            return null;
+        }
+        long end = Math.max(run.start(), run.intactEnd());
+        long offset = end;
+        Instant arrived = run.writtenAt(end);
+        EndMark mark = run.writtenAt().isAfter(until) ? run.lastMark(until) : null;
+        if (mark != null && mark.offset() < end) {
+            offset = mark.offset();
+            arrived = mark.time();
+        }
+        if (last == null) {
+            return new Piece(run, offset, wholeUntil(run, files, offset, arrived), null, Instant.EPOCH);
+        }
+        if (isReached && last.offset() > offset) {
+            offset = Math.min(end, last.offset());
+            arrived = run.writtenAt(offset);
+        }
+        boolean endsAtMoment = isReached && last.offset() == offset;
+        return new Piece(
+                run,
+                offset,
+                endsAtMoment ? last.time : wholeUntil(run, files, offset, arrived),
+                last.part.slots(),
+                last.time);
+    }
+
+    /** Until when an offset has all writes. That is long before it arrived if the snapshot was slow, or the stream was behind. */
+    private static Instant wholeUntil(Run run, List<MomentFile> files, long offset, Instant arrived)
+            throws IOException {
+        Seen atArrival = lastSeen(run, files, seen -> !seen.time.isAfter(arrived));
+        if (offset > run.start() && (atArrival == null || atArrival.offset() <= offset)) {
+            return arrived;
+        }
+        Seen covered = lastSeen(run, files, seen -> !seen.time.isAfter(arrived) && seen.offset() <= offset);
+        Optional<Instant> taken =
+                SnapshotOrigin.of(run.folder()).map(SnapshotOrigin::taken).filter(time -> !time.isAfter(arrived));
+        return Stream.concat(Stream.ofNullable(covered).map(Seen::time), taken.stream())
+                .max(Comparator.naturalOrder())
+                .orElse(arrived);
+    }
+
+    /** The last moment of a run's histories that meets a condition. In each file, the moments that meet it must come first. */
+    private static @Nullable Seen lastSeen(Run run, List<MomentFile> files, Predicate<Seen> wanted) throws IOException {
         for (int i = files.size() - 1; i >= 0; i--) {
             MomentFile file = files.get(i);
             List<String> histories = file.first().histories();
@@ -96,22 +188,13 @@ final class Salvage {
                     .filter(place -> run.index().follows(histories.get(place)))
                     .findFirst()
                     .orElse(-1);
-            if (shard < 0 || file.first().time().isAfter(until)) {
-                continue;
+            if (shard >= 0 && wanted.test(Seen.in(file.first(), shard))) {
+                return file.all().moments().stream()
+                        .map(moment -> Seen.in(moment, shard))
+                        .filter(wanted)
+                        .reduce(Seen.in(file.first(), shard), (earlier, later) -> later);
             }
-            RecordedMoment moment = file.all().moments().stream()
-                    .filter(one -> !one.time().isAfter(until))
-                    .reduce((earlier, later) -> later)
-                    .orElse(file.first());
-            RecordedMoment.Part part = moment.shards().get(shard);
-            long atMoment = part.position().offset();
-            boolean goesFurther =
-                    atMoment > offset || (atMoment == offset && moment.time().isAfter(run.writtenAt(offset)));
-            if (run.holds(part.position()) && (isLate || goesFurther)) {
-                return new Piece(run, atMoment, moment.time(), part.slots(), moment.time());
-            }
-            return isLate ? null : new Piece(run, offset, run.writtenAt(offset), part.slots(), moment.time());
         }
-        return isLate ? null : new Piece(run, offset, run.writtenAt(offset), null, Instant.EPOCH);
+        return null;
     }
 }

@@ -16,7 +16,6 @@ import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
 import dev.lockstep.sync.internal.spool.StreamStart;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import dev.lockstep.sync.internal.trouble.StreamStopsException;
@@ -252,14 +251,7 @@ final class Recorder {
 
     /** A replica's stream does not say which database is selected where it begins; its snapshot does. */
     private static int databaseOf(SnapshotBytes snapshot) throws IOException, InterruptedException {
-        RdbSplitter splitter = new RdbSplitter(snapshot);
-        try {
-            splitter.next();
-        } catch (OperatorNeededException e) {
-            // The auxiliary fields precede the first key, so they have been read. A key of an unknown type must not
-            // stop a backup.
-        }
-        return (int) Math.max(0, splitter.facts().number("repl-stream-db", 0));
+        return (int) Math.max(0, RdbSplitter.factsOf(snapshot).number("repl-stream-db", 0));
     }
 
     /** Returns when it is stopped, or when the source has begun a new snapshot. */

@@ -252,6 +252,17 @@ public final class RdbSplitter {
         }
     }
 
+    /** The metadata before a snapshot's first key, even if that key cannot be read. */
+    public static SnapshotFacts factsOf(SnapshotBytes snapshot) throws IOException, InterruptedException {
+        RdbSplitter splitter = new RdbSplitter(snapshot);
+        try {
+            splitter.next();
+        } catch (OperatorNeededException e) {
+            // The auxiliary fields have been read. A key of an unknown type must not stop a backup.
+        }
+        return splitter.facts;
+    }
+
     /** The snapshot's metadata, as far as it has been read. */
     public SnapshotFacts facts() {
         return facts;

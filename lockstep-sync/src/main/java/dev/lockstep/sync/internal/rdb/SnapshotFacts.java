@@ -47,6 +47,11 @@ public final class SnapshotFacts {
         return format;
     }
 
+    /** An auxiliary field, such as {@code repl-id}; empty if there is none. */
+    public String text(String name) {
+        return auxFields.getOrDefault(name, "");
+    }
+
     /** An auxiliary field that is a number, such as {@code repl-offset} or {@code repl-stream-db}; {@code otherwise} if there is none. */
     public long number(String name, long otherwise) {
         String value = auxFields.get(name);

@@ -55,8 +55,15 @@ public final class MadeBackup implements AutoCloseable {
 
         /** Begins a run whose snapshot has one key with this value. */
         public Shard snapshot(String value) throws Exception {
+            return snapshot(value, now);
+        }
+
+        /** @param taken when the server began it */
+        Shard snapshot(String value, Instant taken) throws Exception {
             finish();
-            byte[] rdb = ("REDIS0009\u00fe\0\0\1k" + (char) value.length() + value + "\u00ff\0\0\0\0\0\0\0\0")
+            byte[] rdb = ("REDIS0009" + aux("ctime", "" + taken.getEpochSecond()) + aux("repl-id", history)
+                            + aux("repl-offset", "" + offset) + "\u00fe\0\0\1k" + (char) value.length() + value
+                            + "\u00ff\0\0\0\0\0\0\0\0")
                     .getBytes(StandardCharsets.ISO_8859_1);
             run = archive.newRun(number, now);
             writer = RunWriter.begin(
@@ -66,6 +73,10 @@ public final class MadeBackup implements AutoCloseable {
                     new StreamStart(history, offset, 0),
                     now);
             return this;
+        }
+
+        private static String aux(String name, String value) {
+            return "\u00fa" + (char) name.length() + name + (char) value.length() + value;
         }
 
         /** Continues the newest run. */
