@@ -16,6 +16,7 @@ import dev.lockstep.topology.NodeAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
@@ -80,6 +81,31 @@ class StartChecksIT {
             assertThat(dryRun.get(60, TimeUnit.SECONDS)).anyMatch(text -> text.contains("is itself a copy"));
             assertThat(Copies.count(a, "later:")).isEqualTo(50);
             restart.get(60, TimeUnit.SECONDS);
+        }
+    }
+
+    @Test
+    void aRestartedCopyIsNotLiveWhileItWaitsForASnapshot() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone()
+                        .config("repl-backlog-size", "16384")
+                        .start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            SyncSettings settings = between(source.uri(), target.uri());
+            Copies.inStep(settings, BOUND).close();
+            Copies.fill(source, "past-the-backlog:", 100, 2_000);
+            source.primary().command("CONFIG", "SET", "repl-diskless-sync", "yes");
+            source.primary().command("CONFIG", "SET", "repl-diskless-sync-delay", "2");
+            List<SyncProgress.Phase> phases = new CopyOnWriteArrayList<>();
+            SyncListener listener = new SyncListener() {
+                @Override
+                public void phase(String shard, SyncProgress.Phase phase) {
+                    phases.add(phase);
+                }
+            };
+
+            Copies.inStep(settings.listener(listener), BOUND).close();
+
+            assertThat(phases).contains(SyncProgress.Phase.FULL_COPY).first().isNotEqualTo(SyncProgress.Phase.LIVE);
         }
     }
 

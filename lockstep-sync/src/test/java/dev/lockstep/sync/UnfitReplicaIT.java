@@ -138,6 +138,29 @@ class UnfitReplicaIT {
         }
     }
 
+    @Test
+    void aPrimaryThatStallsDuringADetachAndWritesOnIsAProblemUntilItFollows() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().replicas(1).start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            LocalServer replica = filledReplica(source);
+            LocalServer former = source.primary();
+            try (Sync sync = Copies.inStep(Copies.slow(source, target, spool), BOUND)) {
+                former.pause();
+                Copies.awaitTrouble(sync, BOUND, "the source has no primary that answers");
+                replica.command("REPLICAOF", "NO", "ONE");
+                replica.command("SET", "detached", "1");
+                await().atMost(BOUND).until(() -> target.primary().command("GET", "detached") != null);
+                former.resume();
+                former.command("SET", "later", "1");
+
+                Copies.awaitTrouble(sync, BOUND, ":" + former.port() + " is still a primary");
+                assertThat(sync.progress().isInStep()).isFalse();
+                former.command("REPLICAOF", replica.host(), "" + replica.port());
+                await().atMost(BOUND).until(() -> sync.progress().isInStep());
+            }
+        }
+    }
+
     private static LocalServer filledReplica(LocalDeployment source) {
         LocalServer replica = source.replicas().get(0);
         Copies.fill(source, "order:", 100, 1);

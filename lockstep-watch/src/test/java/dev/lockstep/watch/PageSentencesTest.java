@@ -46,7 +46,7 @@ class PageSentencesTest {
                         sources(
                                 "sync",
                                 "PsyncConnection|PsyncRefusal|PsyncSource|RetryLaterException|ServerLinkOpener|ShardArrival|ShardNodes")));
-        MADE.addAll(Sentences.in(sources("sync", "ClosedFiles|FolderReader|CheckedText")));
+        MADE.addAll(Sentences.in(sources("sync", "ClosedFiles|FolderReader|CheckedText|SourceTrouble")));
         MADE.addAll(Sentences.passedTo(
                 "RetryLaterException|unanswered|slotsMoving|SlotsMovedException|Trouble|hindered|setback|startOver",
                 sources("sync", ".*")));

@@ -353,6 +353,14 @@ neither the primary nor a replica that is in sync answers: {}
     主节点没有响应，也没有保持同步的副本响应：{1}
 no node of it is known
     它的节点均未知
+the source has no primary that answers
+    源端没有能响应的主节点
+{} is still a primary, and has writes that this copy of {} lacks
+    {1} 仍是主节点，而当前同步的是 {2}，因此缺少前者的写入
+If your application uses it, restart sync
+    如果应用使用前者，请重启 sync
+If not, make it a replica
+    否则请把它设为副本
 shard {} has no primary
     分片 {1} 没有主节点
 a new full copy begins, since {}

@@ -159,7 +159,11 @@ public final class RunningCopy implements AutoCloseable {
 
     public List<SyncProgress.Lane> progress() {
         List<SyncProgress.Lane> last = lastProgress;
-        return last != null ? last : copier.progress();
+        return last != null
+                ? last
+                : copier.progress().stream()
+                        .map(lane -> SourceTrouble.addedTo(lane, source))
+                        .toList();
     }
 
     void stopCopier() {

@@ -124,7 +124,11 @@ final class StreamFollower {
                 session.armLossGuard();
                 guardArmed = true;
             }
-            session.progress().phase(recordWriter.phase());
+            // After a start, the record only says that an earlier process was live.
+            if (recordWriter.phase() != ShardRecord.Phase.LIVE
+                    || session.source().isStreaming()) {
+                session.progress().phase(recordWriter.phase());
+            }
             lateWrites.watchIfFar();
             copy.applyAvailable(catchUp.mayWaitForStream());
             session.check(generation);
