@@ -62,7 +62,7 @@ final class ClusterShards implements Shards {
         for (ShardRoster.Seat seat : roster.seats()) {
             ShardWatch watch = watch(seat);
             boolean settled = watch.waited(now) || watch.members().stream().allMatch(NodeProbe::tried);
-            turned |= watch.decide(namedPrimary(seat), 1, false, settled, now);
+            turned |= watch.decide(namedPrimary(seat), 1, false, false, settled, now);
         }
         due = Math.min(due, nodes.redial(probe -> ownsNothing() && isSeed(probe) && probe.reachable(), now));
         return turned ? now : due;

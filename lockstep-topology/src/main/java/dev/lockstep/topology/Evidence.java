@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  *     names it in epoch 0
  * @param witnesses how many witnesses there are, answering or not; one for a map, which has weighed its nodes already
  * @param strangers whether the sentinels are a new group: none that answers, and none that they list, has named a verified primary before
+ * @param calm whether there are sentinels, and none that answers misses its primary or is replacing it
  * @param settled whether every server worth waiting for at start has answered or failed
  * @param histories how the histories seen so far descend from each other
  * @param atSeed whether the primary's address is a seed of a single server's URI, which may move
@@ -27,6 +28,7 @@ record Evidence(
         List<NamedPrimary> words,
         int witnesses,
         boolean strangers,
+        boolean calm,
         boolean settled,
         HistoryGraph histories,
         boolean atSeed,
@@ -40,7 +42,7 @@ record Evidence(
             boolean strangers,
             boolean settled,
             HistoryGraph histories) {
-        this(nodes, words, witnesses, strangers, settled, histories, false, false, false);
+        this(nodes, words, witnesses, strangers, false, settled, histories, false, false, false);
     }
 
     @Nullable
@@ -102,6 +104,12 @@ record Evidence(
             }
         }
         return null;
+    }
+
+    /** Whether the sentinels still take this node for their healthy primary, so that they have promoted no other. */
+    boolean sentinelsKeep(NodeAddress primary) {
+        NamedPrimary majority = majority();
+        return calm && majority != null && majority.primary().equals(primary);
     }
 
     /** The primary named in the highest epoch; among equals the one that more witnesses name. Null if none is named. */

@@ -60,7 +60,8 @@ final class OneShard implements Shards {
             }
         }
         boolean strangers = sentinels != null && sentinels.areStrangers();
-        boolean turned = watch.decide(words(), witnesses(), strangers, settled(now), now);
+        boolean calm = sentinels != null && sentinels.areCalm();
+        boolean turned = watch.decide(words(), witnesses(), strangers, calm, settled(now), now);
         if (sentinels != null && watch.believed() != null && !watch.urgent()) {
             sentinels.meet(watch.believed());
         }

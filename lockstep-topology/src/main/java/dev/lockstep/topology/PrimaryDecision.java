@@ -46,7 +46,8 @@ record PrimaryDecision(PrimaryBelief belief, @Nullable String why) {
      * so that the map does not name it at all.
      *
      * Rule 3c must not accept a replica that an operator detached (REPLICAOF NO ONE) for a backup. Such a stray called itself primary
-     * while the real one demonstrably still was, which the successor of a dead primary cannot do. */
+     * while the real one demonstrably still was, which the successor of a dead primary cannot do. A primary that stalls
+     * during the detach gives no such proof. But sentinels flag a primary before they replace it, so 3c waits for that. */
 
     static final long PATIENCE = Duration.ofSeconds(10).toNanos();
 
@@ -178,6 +179,9 @@ record PrimaryDecision(PrimaryBelief belief, @Nullable String why) {
                     return accept(followed.address(), before.epoch(), evidence, now, why);
                 }
             }
+        }
+        if (current != null && !current.reachable() && evidence.sentinelsKeep(current.address())) {
+            return moved(before, current, evidence, now);
         }
         NodeState promoted = null;
         for (NodeState node : evidence.all()) {

@@ -107,6 +107,11 @@ final class SentinelGroup {
         return new ArrayList<>(words.values());
     }
 
+    /** Whether none that answers flags its primary, as with {@code disconnected}, {@code s_down} or {@code failover_in_progress}. */
+    boolean areCalm() {
+        return answers().stream().allMatch(answer -> answer.flags().equals("master"));
+    }
+
     /** How many sentinels there are: those that answer and those that they list. */
     int known() {
         Set<String> ids = new HashSet<>();

@@ -140,7 +140,8 @@ final class ShardWatch {
     }
 
     /** Decides on the primary; see {@link Evidence}. Returns whether the nodes to poll, or their interval, have changed. */
-    boolean decide(List<NamedPrimary> words, int witnesses, boolean strangers, boolean settled, long now) {
+    boolean decide(
+            List<NamedPrimary> words, int witnesses, boolean strangers, boolean calm, boolean settled, long now) {
         Map<NodeAddress, NodeState> states = new HashMap<>();
         members.forEach((address, probe) -> states.put(address, probe.state()));
         PrimaryBelief before = belief;
@@ -149,6 +150,7 @@ final class ShardWatch {
                 words,
                 witnesses,
                 strangers,
+                calm,
                 settled,
                 context.histories(),
                 context.isSeed(belief.primary()),
