@@ -192,6 +192,24 @@ class BackupNightIT {
     }
 
     @Test
+    void aBackupDoesNotBuildOnADamagedSnapshot() throws Exception {
+        try (LocalDeployment source =
+                LocalRedis.standalone().config("repl-diskless-sync-delay", "0").start()) {
+            source.primary().command("SET", "key", "right");
+            RunningBackup.of(source, folder).once();
+            Path snapshot = MadeBackup.files(folder, ".*base.rdb").get(0);
+            Files.writeString(
+                    snapshot,
+                    Files.readString(snapshot, StandardCharsets.ISO_8859_1).replace("right", "wrong"),
+                    StandardCharsets.ISO_8859_1);
+
+            RunningBackup.of(source, folder).once();
+
+            assertThat(MadeBackup.data(MadeBackup.choice(folder).latest())).contains("right");
+        }
+    }
+
+    @Test
     void aRestoreOutlastsTheTimeoutOfIdleClientsAndNamesAKeyThatItMayNotAccess() throws Exception {
         try (LocalDeployment source = LocalRedis.standalone()
                         .config("repl-diskless-sync-delay", "0")

@@ -82,7 +82,9 @@ public final class MomentChoice {
 
     private RestorePoint latest(boolean warnsOfDamage) {
         return choose(Instant.MAX, () -> {
-            Timeline.Stretch last = timeline.latest().orElseThrow(() -> lacking("has no moment yet", null, List.of()));
+            Timeline.Stretch last = timeline.latest()
+                    .orElseThrow(() -> lacking(
+                            backup.damage().isEmpty() ? "has no moment yet" : "has no sound moment", null, List.of()));
             Instant time = last.last().time();
             if (mayHideLater(last)) {
                 throw new MomentMissing(refusalStart("may have lost its latest moments")

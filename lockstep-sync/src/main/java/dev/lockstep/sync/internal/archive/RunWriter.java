@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.archive;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.file.DataFile;
+import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.rdb.SnapshotBytes;
 import dev.lockstep.sync.internal.spool.StreamStart;
 import dev.lockstep.topology.Position;
@@ -24,6 +25,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.zip.CRC32C;
@@ -185,6 +187,16 @@ public final class RunWriter implements AutoCloseable {
         return FileChannel.open(last().plain(), StandardOpenOption.WRITE);
     }
 
+    /** Reads its closed files, and returns the first that fails its checksum. */
+    public Optional<Path> findDamagedFile() {
+        return files.stream()
+                .filter(file -> file.isClosed()
+                        && RunFile.failsChecksum(
+                                new ServerFiles.Part(file.plain(), ServerFiles.Part.WHOLE, file.sha256())))
+                .map(RunFile::onDisk)
+                .findFirst();
+    }
+
     /** Where its stream goes on. */
     public StreamStart end() {
         return new StreamStart(lineage.get(lineage.size() - 1).history(), offset, database);
@@ -239,6 +251,10 @@ public final class RunWriter implements AutoCloseable {
     }
 
     private void write() throws IOException {
+        // Writes after a hole could never be restored. A run that is gone as a whole gets a new snapshot anyway.
+        if (PrivateFiles.size(last().plain()) != bytes && Files.exists(indexPath())) {
+            throw new IOException("another program has cut, extended or deleted " + last().plain());
+        }
         put(out, unwritten.nioBuffer());
         unwritten.clear();
         if (unwritten.capacity() > 4 * CHUNK) { // a large value is over

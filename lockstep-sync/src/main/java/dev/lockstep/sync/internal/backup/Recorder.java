@@ -197,6 +197,9 @@ final class Recorder {
                     resuming = false;
                     Generation generation = spool.beginStream(writer.end());
                     source.start();
+                    if (endOffset < 0) { // another process wrote this run. The spool takes the stream meanwhile
+                        requireWhole(writer);
+                    }
                     follow(writer, generation, spool, source);
                 }
             }
@@ -208,6 +211,15 @@ final class Recorder {
             }
         } finally {
             Spool.remove(folder);
+        }
+    }
+
+    private void requireWhole(RunWriter writer) throws IOException {
+        Path damaged = writer.findDamagedFile().orElse(null);
+        if (damaged != null && !stopped) { // an interrupt also fails the read
+            writer.finish(context.clock.instant());
+            run = null;
+            throw new IOException(damaged + " is damaged, so it takes a new snapshot");
         }
     }
 

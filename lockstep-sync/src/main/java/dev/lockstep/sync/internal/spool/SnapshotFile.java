@@ -139,7 +139,7 @@ public final class SnapshotFile implements SnapshotBytes {
                 wait();
             }
             if (abandoned != null) {
-                throw new IOException("The snapshot is not to be had: " + abandoned);
+                throw new IOException("The snapshot was given up: " + abandoned);
             }
             if (position >= received) {
                 return -1;

@@ -284,6 +284,26 @@ class MomentChoiceTest {
         assertThat(MadeBackup.data(salvaged(folder()))).endsWith("a first;");
     }
 
+    @ParameterizedTest
+    @CsvSource({"false", "true"})
+    void aWriterThatLosesItsOpenIncrementGoesOnFromBeforeIt(boolean isDeleted) throws Exception {
+        try (MadeBackup made = new MadeBackup(folder(), START)) {
+            made.shard(0).snapshot("a").write("SET", "key", "1");
+            Path increment = MadeBackup.files(folder(), ".*incr.aof").get(0);
+            Files.write(increment, new byte[5]);
+            if (isDeleted) {
+                Files.delete(increment);
+            }
+
+            assertThatThrownBy(() -> made.shard(0).write("SET", "key", "2")).hasMessageContaining(increment.toString());
+            assertThat(made.shard(0).resume().offset).isZero();
+            made.shard(0).write("SET", "key", "1").write("SET", "key", "2");
+            made.moment();
+        }
+
+        assertThat(MadeBackup.data(MadeBackup.choice(folder()).latest())).endsWith(":a 1 2;");
+    }
+
     @Test
     void aPackedFileOfAnotherSizeIsSeenWithoutReadingIt() throws Exception {
         try (MadeBackup made = new MadeBackup(folder(), START)) {

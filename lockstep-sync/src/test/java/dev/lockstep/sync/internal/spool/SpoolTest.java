@@ -150,7 +150,7 @@ class SpoolTest {
             Generation partial = spool.beginCopy(OLD, 1);
             Generation whole = copy(spool, OLD, "whole");
             assertThatThrownBy(() -> snapshot(partial).read(0, ByteBuffer.allocate(1)))
-                    .hasMessageContaining("not to be had");
+                    .hasMessageContaining("was given up");
             Generation next = copy(spool, NEW, "next");
             assertThat(read(snapshot(whole))).isEqualTo("whole");
             assertThat(spool.current()).isSameAs(next);
