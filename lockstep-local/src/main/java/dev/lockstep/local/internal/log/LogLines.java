@@ -5,6 +5,8 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.AppenderBase;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.slf4j.LoggerFactory;
 import org.slf4j.helpers.SubstituteLoggerFactory;
@@ -24,8 +26,11 @@ public final class LogLines implements AutoCloseable {
 
     public LogLines(String loggerName) {
         // While another thread sets SLF4J up, it hands out stand-ins.
-        while (LoggerFactory.getILoggerFactory() instanceof SubstituteLoggerFactory) {
-            Thread.onSpinWait();
+        for (int polls = 0; LoggerFactory.getILoggerFactory() instanceof SubstituteLoggerFactory; polls++) {
+            if (polls == 100) {
+                throw new IllegalStateException("SLF4J was not set up within 10 s");
+            }
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
         }
         logger = (Logger) LoggerFactory.getLogger(loggerName);
         appender.start();
