@@ -59,7 +59,7 @@ final class Salvage {
 
         List<RestorePoint.Shard> shards = new ArrayList<>();
         List<String> leftOut = new ArrayList<>(backup.damage());
-        List<String> warnings = new ArrayList<>();
+        List<Piece> taken = new ArrayList<>();
         Map<Path, String> damage = new LinkedHashMap<>();
         BitSet lacking = SlotSets.all();
         Instant latest = Instant.EPOCH;
@@ -83,14 +83,10 @@ final class Salvage {
             Optional.ofNullable(piece.run.damage())
                     .filter(text -> !leftOut.contains(text))
                     .ifPresent(leftOut::add);
-            String name = Run.SHARD + piece.run.shard();
             boolean isOneOfSeveral = piece.slots == null ? pieces.size() > 1 : !known.equals(ShardSlots.ALL);
-            leftOut.add("What was written to " + name + " after " + piece.time
+            leftOut.add("What was written to " + Run.SHARD + piece.run.shard() + " after " + piece.time
                     + (isOneOfSeveral ? ", and any keys that moved there since" : ""));
-            piece.run.findFlush(
-                    piece.offset,
-                    (command, before) -> warnings.add("This salvage repeats a " + command + " of " + name
-                            + ". To leave it out, choose " + before.time() + " or an earlier time with --until"));
+            taken.add(piece);
             latest = piece.time.isAfter(latest) ? piece.time : latest;
         }
         // A piece ends before such damage, so its time is wrong, and another run may go further.
@@ -106,7 +102,20 @@ final class Salvage {
             leftOut.add("The keys of the slots " + SlotRange.text(SlotRange.of(lacking))
                     + ", of which no snapshot can be used, and any keys that were moving to their shard");
         }
-        return shards.isEmpty() ? null : new RestorePoint(latest, false, null, shards, warnings, leftOut);
+        return shards.isEmpty() ? null : new RestorePoint(latest, false, null, shards, flushWarnings(taken), leftOut);
+    }
+
+    /** Reads all their increments. */
+    private static List<String> flushWarnings(List<Piece> pieces) throws IOException {
+        List<String> warnings = new ArrayList<>();
+        for (Piece piece : pieces) {
+            piece.run.findFlush(
+                    piece.offset,
+                    (command, before) -> warnings.add("This salvage repeats a " + command + " of " + Run.SHARD
+                            + piece.run.shard() + ". To leave it out, choose " + before.time()
+                            + " or an earlier time with --until"));
+        }
+        return warnings;
     }
 
     /** Oldest first, including those that have lost their index. */
