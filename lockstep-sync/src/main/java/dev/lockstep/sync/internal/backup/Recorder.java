@@ -252,18 +252,16 @@ final class Recorder {
                 folder,
                 context.archive.session(),
                 snapshot,
-                new StreamStart(origin.history(), origin.offset(), databaseOf(snapshot)),
+                new StreamStart(
+                        origin.history(),
+                        origin.offset(),
+                        RdbSplitter.factsOf(snapshot).streamDatabase()),
                 context.clock.instant());
         snapshotOffset = origin.offset();
         endOffset = snapshotOffset;
         run = folder;
         context.events.accept("A new snapshot is in " + folder);
         return writer;
-    }
-
-    /** A replica's stream does not say which database is selected where it begins; its snapshot does. */
-    private static int databaseOf(SnapshotBytes snapshot) throws IOException, InterruptedException {
-        return (int) Math.max(0, RdbSplitter.factsOf(snapshot).number("repl-stream-db", 0));
     }
 
     /** Returns when it is stopped, or when the source has begun a new snapshot. */

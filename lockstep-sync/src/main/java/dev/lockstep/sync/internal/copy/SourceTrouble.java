@@ -2,11 +2,11 @@ package dev.lockstep.sync.internal.copy;
 
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
-import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
 
 /** Tells from the source's topology why a live copy may lack writes, although it has applied all that arrives. */
@@ -43,21 +43,22 @@ final class SourceTrouble {
         }
         // Sentinels and a cluster demote a former primary. Without them, only the operator knows which server the
         // application uses.
-        for (Node former : shard.replicas()) {
-            if (source.mode() == Deployment.Mode.STANDALONE
-                    && source.seeds().contains(former.address())
-                    && hasWrittenOn(former, primary)) {
-                return former.address() + " is still a primary, and has writes that this copy of " + primary.address()
-                        + " lacks. If your application uses it, restart sync. If not, make it a replica";
-            }
+        if (source.mode() != Deployment.Mode.STANDALONE) {
+            return "";
         }
-        return "";
+        return ShardNodes.formerPrimaries(shard, source.seeds())
+                .filter(former -> hasWrittenOn(former, primary))
+                .findFirst()
+                .map(former ->
+                        former.address() + " is still a primary, and has writes that this copy of " + primary.address()
+                                + " lacks. If your application uses it, restart sync. If not, make it a replica")
+                .orElse("");
     }
 
     private static boolean hasWrittenOn(Node former, Node successor) {
         ReplicationInfo old = former.info();
         ReplicationInfo promoted = successor.info();
-        if (!former.reachable() || old == null || promoted == null || old.role() != Role.PRIMARY) {
+        if (!former.reachable() || old == null || promoted == null) {
             return false;
         }
         Position written = old.position();

@@ -130,8 +130,7 @@ final class ShardFullCopy implements AutoCloseable {
                             observer.libraries,
                             session.primaries().connections());
         }
-        // A replica's stream does not say which database is selected where it begins; its snapshot does.
-        int database = (int) Math.max(0, copy.facts().number("repl-stream-db", 0));
+        int database = copy.facts().streamDatabase();
         recordWriter.writeSafely(record.copiedTo(0)
                 .at(record.history(), record.offset(), database)
                 .in(ShardRecord.Phase.CATCH_UP));

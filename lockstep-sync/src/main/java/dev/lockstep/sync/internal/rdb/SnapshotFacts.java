@@ -47,6 +47,11 @@ public final class SnapshotFacts {
         return format;
     }
 
+    /** The database that is selected where the stream after it begins. A replica's stream does not say that itself. */
+    public int streamDatabase() {
+        return (int) Math.max(0, number("repl-stream-db", 0));
+    }
+
     /** An auxiliary field, such as {@code repl-id}; empty if there is none. */
     public String text(String name) {
         return auxFields.getOrDefault(name, "");

@@ -2,7 +2,6 @@ package dev.lockstep.sync.internal.server;
 
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyListener;
@@ -41,18 +40,14 @@ final class OutdatedUri implements TopologyListener {
         if (primary == null || seeds.contains(primary.address())) {
             return "";
         }
-        for (Node former : shard.replicas()) {
-            if (seeds.contains(former.address())
-                    && former.info() != null
-                    && former.info().role() == Role.PRIMARY) {
-                return former.reachable()
+        return ShardNodes.formerPrimaries(shard, seeds)
+                .findFirst()
+                .map(former -> former.reachable()
                         ? former.address() + " answers as a primary again, but this command has moved on to "
                                 + primary.address() + ". If your application uses " + former.address()
                                 + ", restart this command now. If not, make that server a replica"
                         : primary.address() + " has taken over from " + former.address()
-                                + ". Before the next start, make the URI lead to the new primary";
-            }
-        }
-        return "";
+                                + ". Before the next start, make the URI lead to the new primary")
+                .orElse("");
     }
 }

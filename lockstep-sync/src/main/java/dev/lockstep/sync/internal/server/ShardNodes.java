@@ -5,6 +5,7 @@ import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
 import java.util.List;
 import java.util.Optional;
@@ -59,6 +60,14 @@ public final class ShardNodes {
     public static String whyNoneToReplicate(List<Shard> shards) {
         return "neither the primary nor a replica that is in sync answers: "
                 + describe(shards.stream().limit(1).flatMap(Shard::nodes));
+    }
+
+    /** The seeds that last called themselves primaries, although the shard has another. They may not answer any more. */
+    public static Stream<Node> formerPrimaries(Shard shard, List<NodeAddress> seeds) {
+        return shard.replicas().stream()
+                .filter(node -> seeds.contains(node.address())
+                        && node.info() != null
+                        && node.info().role() == Role.PRIMARY);
     }
 
     /** The history of a shard's primary, and the one that it continues. */
