@@ -2,15 +2,8 @@ package dev.lockstep.client;
 
 import dev.lockstep.client.internal.history.Floors;
 import dev.lockstep.client.internal.path.ClientCore;
-import dev.lockstep.client.internal.path.PubSubs;
-import dev.lockstep.client.internal.route.ShardRoute;
-import dev.lockstep.client.internal.runtime.Environment;
 import dev.lockstep.client.internal.runtime.Limits;
-import dev.lockstep.client.internal.runtime.SystemScheduler;
-import dev.lockstep.client.internal.runtime.TopologySource;
-import dev.lockstep.client.lettuce.NodeClient;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.Switchover;
@@ -24,16 +17,9 @@ import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import io.lettuce.core.resource.ClientResources;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.EnumMap;
-import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.Set;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -55,28 +41,14 @@ public final class Lockstep implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(Lockstep.class);
 
-    private static final long IDLE_AFTER = TimeUnit.SECONDS.toNanos(30);
-
-    /** A replica reports its offset at least once a second. */
-    private static final long LAST_WAIT = TimeUnit.SECONDS.toNanos(2);
-
-    private final @Nullable NetworkThreads ownThreads;
+    private final ClientRuntime runtime;
     private final TopologyWatcher watcher;
-    private final NodeClient nodes;
-    private final SystemScheduler scheduler = new SystemScheduler();
     private final Listeners listeners;
     private final LockstepStats stats;
     private final ClientCore core;
-    private final PubSubs pubSubs;
     private final View<String, String> primary;
     private final View<String, String> replica;
     private final View<String, String> session;
-    /** The promises of which the log has said that they do not hold. */
-    private final Set<Promise> told = EnumSet.noneOf(Promise.class);
-
-    private boolean met;
-    /** The watcher starts first, and asks about the rest from its own thread. */
-    private volatile boolean built;
 
     /**
      * Connects to the deployment that a URI names, such as {@code redis://host:6379} or
@@ -100,101 +72,22 @@ public final class Lockstep implements AutoCloseable {
     }
 
     private Lockstep(Builder builder) {
-        Deployment deployment = builder.deployment;
-        ownThreads = builder.resources == null ? NetworkThreads.start() : null;
-        ClientResources resources =
-                ownThreads == null ? Objects.requireNonNull(builder.resources) : ownThreads.resources();
-        TopologyWatcher opened = null;
-        try {
-            opened = TopologyWatcher.openForClient(deployment, resources, this::callsWait, this::isInUse);
-            if (!builder.later) {
-                opened.awaitPrimary();
-            }
-        } catch (RuntimeException e) {
-            if (opened != null) {
-                opened.close();
-            }
-            if (ownThreads != null) {
-                ownThreads.close();
-            }
-            throw e;
-        }
-        watcher = opened;
-        nodes = new NodeClient(resources, deployment.clientOptions());
-        nodes.allowSlowHandshakes(deployment);
         listeners = new Listeners(builder.listeners);
         stats = new LockstepStats(listeners.counters());
-        Environment environment = new Environment(
-                deployment,
-                resources,
-                scheduler,
-                node -> nodes.connect(watcher.deployment().dataNode(node)),
-                new TopologySource.Watched(watcher),
-                listeners);
         Limits limits = new Limits(
                 builder.heldCalls, builder.heldBytes, builder.journalBytes, builder.replicaPatience, builder.uncovered);
         Floors floors = listeners.sharedFloors(builder.onRollback);
-        core = new ClientCore(environment, limits, builder.keyTimeouts, builder.onRollback, floors);
-        pubSubs = new PubSubs(watcher.deployment(), resources, scheduler, core.routes);
+        runtime = new ClientRuntime(
+                builder.deployment,
+                builder.resources,
+                !builder.later,
+                listeners,
+                environment -> new ClientCore(environment, limits, builder.keyTimeouts, builder.onRollback, floors));
+        watcher = runtime.watcher;
+        core = runtime.core;
         primary = new View<>(core, core.policy, StringCodec.UTF8);
         replica = new View<>(core, core.policy.readingReplicas(true), StringCodec.UTF8);
         session = new View<>(core, core.policy.readingReplicas(false), StringCodec.UTF8);
-        built = true;
-        watcher.addListener((before, after) -> follow(after));
-        follow(watcher.current());
-        scheduler.every(TimeUnit.SECONDS.toNanos(1), this::beat);
-        if (!builder.later) {
-            awaitConnections(deployment.connectTimeout());
-        }
-    }
-
-    /** So that {@link #trouble()} is null after {@code connect()}. A shard without a primary is not waited for. */
-    private void awaitConnections(Duration patience) {
-        long began = scheduler.now();
-        while (core.routes.isConnecting()
-                && scheduler.now() - began < patience.toNanos()
-                && !Thread.currentThread().isInterrupted()) {
-            scheduler.await(new CompletableFuture<>(), TimeUnit.MILLISECONDS.toNanos(1));
-        }
-    }
-
-    private void beat() {
-        pubSubs.beat();
-        core.routes.all().forEach(ShardRoute::beat);
-    }
-
-    private boolean callsWait() {
-        return !built || core.deadlines.areOpen();
-    }
-
-    private boolean isInUse() {
-        return !built
-                || core.deadlines.wereOpenWithin(IDLE_AFTER)
-                || !core.routes.trackers.isEmpty()
-                || !pubSubs.isEmpty();
-    }
-
-    private void follow(Topology topology) {
-        if (topology.version() > 0) {
-            meet(topology);
-        }
-        core.routes.follow(topology);
-        pubSubs.follow();
-    }
-
-    /** Adapts to the endpoint, and says once what it cannot promise. */
-    private synchronized void meet(Topology topology) {
-        if (!met && !watcher.deployment().isGreeted()) {
-            nodes.setOptions(watcher.deployment().clientOptions());
-            pubSubs.speak(watcher.deployment());
-        }
-        met = true;
-        Map<Promise, String> news = new EnumMap<>(Promise.class);
-        news.putAll(topology.unkeptPromises());
-        news.keySet().removeAll(told);
-        if (told.addAll(news.keySet())) {
-            log.warn("{}: {}", watcher.deployment(), Promise.describe(news));
-        }
     }
 
     /** The view that reads and writes on the primary. */
@@ -282,7 +175,7 @@ public final class Lockstep implements AutoCloseable {
     /** As {@link #pubSub()}, with channels and messages of other types. */
     public <K, V> StatefulRedisPubSubConnection<K, V> pubSub(RedisCodec<K, V> codec) {
         awaitFirstPrimaryForMessages();
-        return pubSubs.open(codec);
+        return runtime.pubSubs.open(codec);
     }
 
     /**
@@ -297,7 +190,7 @@ public final class Lockstep implements AutoCloseable {
     /** As {@link #pubSub(String)}, with channels and messages of other types. */
     public <K, V> StatefulRedisPubSubConnection<K, V> pubSub(RedisCodec<K, V> codec, K shardChannel) {
         awaitFirstPrimaryForMessages(); // only then is it known whether there are slots
-        return pubSubs.open(codec, core.slotOf(codec, shardChannel));
+        return runtime.pubSubs.open(codec, core.slotOf(codec, shardChannel));
     }
 
     private void awaitFirstPrimaryForMessages() {
@@ -392,32 +285,7 @@ public final class Lockstep implements AutoCloseable {
      */
     @Override
     public void close() {
-        if (core.routes.isClosed()) {
-            return;
-        }
-        awaitReplicas();
-        watcher.close();
-        core.routes.close();
-        pubSubs.close();
-        scheduler.close();
-        nodes.close();
-        core.deadlines.endAll("before Lockstep was closed");
-        if (ownThreads != null) {
-            ownThreads.close();
-        }
-    }
-
-    private void awaitReplicas() {
-        long began = scheduler.now();
-        while (core.routes.all().stream().anyMatch(shard -> shard.losses.mayNeedRepair())) {
-            if (scheduler.now() - began > LAST_WAIT || Thread.currentThread().isInterrupted()) {
-                log.warn(
-                        "Lockstep closes although a replica lacks some of its writes. If a failover loses them, nobody deletes"
-                                + " their keys, and old values stay until they expire");
-                return;
-            }
-            LockSupport.parkNanos(LAST_WAIT / 200);
-        }
+        runtime.close();
     }
 
     @Override

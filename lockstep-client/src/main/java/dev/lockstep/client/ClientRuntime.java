@@ -1,0 +1,176 @@
+package dev.lockstep.client;
+
+import dev.lockstep.client.internal.path.ClientCore;
+import dev.lockstep.client.internal.path.PubSubs;
+import dev.lockstep.client.internal.route.ShardRoute;
+import dev.lockstep.client.internal.runtime.Environment;
+import dev.lockstep.client.internal.runtime.SystemScheduler;
+import dev.lockstep.client.internal.runtime.TopologySource;
+import dev.lockstep.client.lettuce.NodeClient;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.Promise;
+import dev.lockstep.topology.Topology;
+import dev.lockstep.topology.TopologyWatcher;
+import io.lettuce.core.resource.ClientResources;
+import java.time.Duration;
+import java.util.EnumMap;
+import java.util.EnumSet;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Starts and closes a client's threads, topology watcher and connections, and passes topology changes on to its routes. */
+final class ClientRuntime {
+
+    private static final Logger log = LoggerFactory.getLogger(Lockstep.class);
+
+    private static final long IDLE_AFTER = TimeUnit.SECONDS.toNanos(30);
+
+    /** A replica reports its offset at least once a second. */
+    private static final long LAST_WAIT = TimeUnit.SECONDS.toNanos(2);
+
+    final TopologyWatcher watcher;
+    final ClientCore core;
+    final PubSubs pubSubs;
+
+    private final @Nullable NetworkThreads ownThreads;
+    private final NodeClient nodes;
+    private final SystemScheduler scheduler = new SystemScheduler();
+    /** The promises of which the log has said that they do not hold. */
+    private final Set<Promise> told = EnumSet.noneOf(Promise.class);
+
+    private boolean met;
+    /** The watcher starts first, and asks about the rest from its own thread. */
+    private volatile boolean built;
+
+    ClientRuntime(
+            Deployment deployment,
+            @Nullable ClientResources sharedResources,
+            boolean awaitPrimary,
+            Listeners listeners,
+            Function<Environment, ClientCore> coreFactory) {
+        ownThreads = sharedResources == null ? NetworkThreads.start() : null;
+        ClientResources resources =
+                ownThreads == null ? Objects.requireNonNull(sharedResources) : ownThreads.resources();
+        TopologyWatcher opened = null;
+        try {
+            opened = TopologyWatcher.openForClient(deployment, resources, this::callsWait, this::isInUse);
+            if (awaitPrimary) {
+                opened.awaitPrimary();
+            }
+        } catch (RuntimeException e) {
+            if (opened != null) {
+                opened.close();
+            }
+            if (ownThreads != null) {
+                ownThreads.close();
+            }
+            throw e;
+        }
+        watcher = opened;
+        nodes = new NodeClient(resources, deployment.clientOptions());
+        nodes.allowSlowHandshakes(deployment);
+        Environment environment = new Environment(
+                deployment,
+                resources,
+                scheduler,
+                node -> nodes.connect(watcher.deployment().dataNode(node)),
+                new TopologySource.Watched(watcher),
+                listeners);
+        core = coreFactory.apply(environment);
+        pubSubs = new PubSubs(watcher.deployment(), resources, scheduler, core.routes);
+        built = true;
+        watcher.addListener((before, after) -> follow(after));
+        follow(watcher.current());
+        scheduler.every(TimeUnit.SECONDS.toNanos(1), this::beat);
+        if (awaitPrimary) {
+            awaitConnections(deployment.connectTimeout());
+        }
+    }
+
+    /** So that {@code trouble()} is null after {@code connect()}. A shard without a primary is not waited for. */
+    private void awaitConnections(Duration timeout) {
+        long began = scheduler.now();
+        while (core.routes.isConnecting()
+                && scheduler.now() - began < timeout.toNanos()
+                && !Thread.currentThread().isInterrupted()) {
+            scheduler.await(new CompletableFuture<>(), TimeUnit.MILLISECONDS.toNanos(1));
+        }
+    }
+
+    private void beat() {
+        pubSubs.beat();
+        core.routes.all().forEach(ShardRoute::beat);
+    }
+
+    private boolean callsWait() {
+        return !built || core.deadlines.areOpen();
+    }
+
+    private boolean isInUse() {
+        return !built
+                || core.deadlines.wereOpenWithin(IDLE_AFTER)
+                || !core.routes.trackers.isEmpty()
+                || !pubSubs.isEmpty();
+    }
+
+    private void follow(Topology topology) {
+        if (topology.version() > 0) {
+            meet(topology);
+        }
+        core.routes.follow(topology);
+        pubSubs.follow();
+    }
+
+    /** Adapts to the endpoint, and says once what it cannot promise. */
+    private synchronized void meet(Topology topology) {
+        if (!met && !watcher.deployment().isGreeted()) {
+            nodes.setOptions(watcher.deployment().clientOptions());
+            pubSubs.speak(watcher.deployment());
+        }
+        met = true;
+        Map<Promise, String> news = new EnumMap<>(Promise.class);
+        news.putAll(topology.unkeptPromises());
+        news.keySet().removeAll(told);
+        if (told.addAll(news.keySet())) {
+            log.warn("{}: {}", watcher.deployment(), Promise.describe(news));
+        }
+    }
+
+    void close() {
+        if (core.routes.isClosed()) {
+            return;
+        }
+        awaitReplicas();
+        watcher.close();
+        core.routes.close();
+        pubSubs.close();
+        scheduler.close();
+        nodes.close();
+        core.deadlines.endAll("before Lockstep was closed");
+        if (ownThreads != null) {
+            ownThreads.close();
+        }
+    }
+
+    private void awaitReplicas() {
+        long began = scheduler.now();
+        while (core.routes.all().stream().anyMatch(shard -> shard.losses.mayNeedRepair())) {
+            if (scheduler.now() - began > LAST_WAIT || Thread.currentThread().isInterrupted()) {
+                log.warn(
+                        "Lockstep closes although a replica lacks some of its writes. If a failover loses them, nobody deletes"
+                                + " their keys, and old values stay until they expire");
+                return;
+            }
+            LockSupport.parkNanos(LAST_WAIT / 200);
+        }
+    }
+}
