@@ -44,6 +44,19 @@ public final class FirstSteps {
         }
     }
 
+    /** The first example of docs/client.md. */
+    static void connect(String uri, PrintStream out) {
+        // [readme]
+        try (Lockstep cache = Lockstep.builder(uri) // redis-sentinel://127.0.0.1:26379#mymaster
+                .waitForFailover(true) // calls wait as long as a failover takes
+                .maxWaitingThreads(50) // but a dead shard cannot take all your threads
+                .connect()) {
+            cache.primary().sync().set("foo", "bar");
+            out.println(cache.replica().sync().get("foo")); // always bar, never an older value
+        }
+        // [/readme]
+    }
+
     /** What docs/client.md shows of views and near caches. */
     static void views(String uri, PrintStream out) {
         try (Lockstep cache = Lockstep.connect(uri)) {

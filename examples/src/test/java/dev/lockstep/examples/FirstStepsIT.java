@@ -32,8 +32,10 @@ class FirstStepsIT {
         await().until(() ->
                 deployment.replicas().stream().allMatch(replica -> "bar".equals(replica.command("GET", "foo"))));
         FirstSteps.views(deployment.uri(), out);
+        FirstSteps.connect(deployment.uri(), out);
 
-        assertThat(printed.toString(StandardCharsets.UTF_8).lines()).containsExactly("bar", "3 apples", "bar", "bar");
+        assertThat(printed.toString(StandardCharsets.UTF_8).lines())
+                .containsExactly("bar", "3 apples", "bar", "bar", "bar");
     }
 
     @Test

@@ -125,6 +125,7 @@ final class ClientRuntime {
     private void follow(Topology topology) {
         if (topology.version() > 0) {
             meet(topology);
+            core.timeout.warnIfShorterThanFailover();
         }
         core.routes.follow(topology);
         pubSubs.follow();

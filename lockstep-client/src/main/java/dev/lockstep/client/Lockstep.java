@@ -75,7 +75,13 @@ public final class Lockstep implements AutoCloseable {
         listeners = new Listeners(builder.listeners);
         stats = new LockstepStats(listeners.counters());
         Limits limits = new Limits(
-                builder.heldCalls, builder.heldBytes, builder.journalBytes, builder.replicaPatience, builder.uncovered);
+                builder.heldCalls,
+                builder.heldBytes,
+                builder.journalBytes,
+                builder.replicaPatience,
+                builder.uncovered,
+                builder.waitForFailover,
+                builder.maxWaitingThreads);
         Floors floors = listeners.sharedFloors(builder.onRollback);
         runtime = new ClientRuntime(
                 builder.deployment,
@@ -301,6 +307,8 @@ public final class Lockstep implements AutoCloseable {
         private final Map<String, Duration> keyTimeouts = new HashMap<>();
         private OnRollback onRollback = OnRollback.REPORT;
         private OnUncovered uncovered = OnUncovered.WAIT;
+        private boolean waitForFailover;
+        private int maxWaitingThreads = Limits.UNLIMITED;
         private int heldCalls = 65_536;
         private long heldBytes = 64L << 20;
         private long journalBytes = 16L << 20;
@@ -340,6 +348,26 @@ public final class Lockstep implements AutoCloseable {
                         + " ms; expected more than zero");
             }
             keyTimeouts.put(prefix, timeout);
+            return this;
+        }
+
+        /**
+         * Raises the timeout of calls to what a failover of this deployment needs, according to {@code down-after-milliseconds} or {@code
+         * cluster-node-timeout}. Where Lockstep cannot read these, it assumes Sentinel's default. A timeout from {@link View#within} or
+         * {@link #keyTimeout} is never raised. Default: false.
+         */
+        public Builder waitForFailover(boolean enabled) {
+            waitForFailover = enabled;
+            return this;
+        }
+
+        /**
+         * How many threads may wait for one shard that has been unavailable for a second. The calls of further threads fail at once, with an
+         * exception that says whether they ran. Asynchronous calls count for their thread, unless it is an event loop. Reads that replicas
+         * answer do not count, and blocking commands count apart. Default: no limit.
+         */
+        public Builder maxWaitingThreads(int max) {
+            maxWaitingThreads = (int) atLeastOne("maxWaitingThreads", max);
             return this;
         }
 

@@ -36,6 +36,11 @@ public final class LockstepStats {
         return counters.held.sum();
     }
 
+    /** Calls that failed because of {@link Lockstep.Builder#maxWaitingThreads}. */
+    public long callsRejected() {
+        return counters.rejected.sum();
+    }
+
     /** Calls that Lockstep sent again, to the same node or to another. */
     public long callsRetried() {
         return counters.retried.sum();

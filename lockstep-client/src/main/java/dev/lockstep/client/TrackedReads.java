@@ -184,11 +184,12 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         }
         // The other read's value may be too old for this caller, or may not be kept. Then one of the waiting callers
         // reads again for all of them.
-        return other.answer
+        CompletionStage<@Nullable V> afterOther = other.answer
                 .handle((value, failure) -> current(key))
                 .thenCompose(brought -> brought == null
                         ? read(key, name, askedAt)
                         : CompletableFuture.completedFuture(brought.value()));
+        return core.deadlines.hasLimiter() ? join(afterOther, key, askedAt) : afterOther;
     }
 
     /** Takes the reply of a read that began after this call, and so is fresh enough. That read may have more time left, though. */

@@ -103,6 +103,11 @@ public final class View<K, V> {
         return new View<>(core, policy.within(timeout), codec);
     }
 
+    /** The timeout that a call gets now. With {@link Lockstep.Builder#waitForFailover}, it follows the servers' configuration. */
+    public Duration timeout() {
+        return Duration.ofNanos(policy.timeoutNanos());
+    }
+
     /** The same view with another durability: a write returns only once enough replicas hold it. */
     public View<K, V> writing(Durability durability) {
         return new View<>(core, policy.writing(durability.confirmation), codec);

@@ -87,6 +87,11 @@ final class ConnectionSelector {
         return own;
     }
 
+    /** Waits as any other call does until the key's slot is served, and so counts against the limit of waiting threads. */
+    void awaitSlot(byte @Nullable [] key) {
+        awaitEarlierCalls(connections.shared(ByteArrayCodec.INSTANCE), key);
+    }
+
     /** TOUCH goes to the primary of the key, behind what the pipeline has sent there. */
     private static void awaitEarlierCalls(StatefulRedisConnection<byte[], byte[]> connection, byte @Nullable [] key) {
         try {

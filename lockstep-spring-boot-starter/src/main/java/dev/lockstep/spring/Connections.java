@@ -19,10 +19,20 @@ final class Connections {
 
     private final Map<Duration, Connections> hurried = new ConcurrentHashMap<>();
 
-    /** @param patience how long a call may take that waits in the server, such as BLPOP */
-    Connections(View<String, String> view, Duration patience) {
+    /** @param blockingTimeout the timeout of a call that waits in the server, such as BLPOP, unless the view's is longer */
+    Connections(View<String, String> view, Duration blockingTimeout) {
         this.view = view;
-        this.waiting = view.within(patience);
+        this.waiting = view.within(blockingTimeout);
+    }
+
+    /** Asked for each call, since the view's timeout may follow the servers' configuration. */
+    private boolean isViewTimeoutLonger() {
+        return view.timeout().compareTo(waiting.timeout()) > 0;
+    }
+
+    /** The longest timeout of any call. */
+    Duration maxTimeout() {
+        return (isViewTimeoutLonger() ? view : waiting).timeout();
     }
 
     /** The same connections, for calls that must end within this time. */
@@ -38,12 +48,12 @@ final class Connections {
 
     /** For calls that may wait in the server. */
     <K, V> StatefulRedisConnection<K, V> patient(RedisCodec<K, V> codec) {
-        return in(patient, waiting, codec);
+        return isViewTimeoutLonger() ? shared(codec) : in(patient, waiting, codec);
     }
 
     /** As {@link #patient}, but for one caller, which may close it. */
     StatefulRedisConnection<byte[], byte[]> ownPatient() {
-        return waiting.bytes().connection();
+        return (isViewTimeoutLonger() ? view : waiting).bytes().connection();
     }
 
     /** For one pipeline, whose calls keep their order also around those that wait in the server. */

@@ -7,6 +7,7 @@ import dev.lockstep.topology.Promise;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.ObjectProvider;
@@ -99,16 +100,19 @@ final class FactoryReplacer
 
     private LockstepConnectionFactory over(LettuceConnectionFactory plain) {
         LockstepProperties own = beans.getBean(LockstepProperties.class);
+        FailoverProperties failover = beans.getBean(FailoverProperties.class);
         ObjectProvider<LockstepCustomizer> customizers = beans.getBeanProvider(LockstepCustomizer.class);
-        IgnoredSettings.tell(environment, plain.getClientConfiguration(), own);
+        IgnoredSettings.tell(environment, plain.getClientConfiguration(), own, failover);
         Views views = Views.of(own, plain.getClientConfiguration().getReadFrom());
         Deployment.Builder where = ListedNodes.addTo(FactoryDeployment.of(plain, own), environment);
         customizers.orderedStream().forEach(customizer -> customizer.customize(where));
         Deployment deployment = where.build();
         Lockstep.Builder builder = Lockstep.builder(deployment)
                 .onRollback(own.onRollback())
+                .waitForFailover(failover.waitForFailover())
                 .heldCalls(own.held().calls())
                 .heldBytes(own.held().size().toBytes());
+        Optional.ofNullable(failover.maxWaitingThreads()).ifPresent(builder::maxWaitingThreads);
         plain.getClientConfiguration().getClientResources().ifPresent(builder::clientResources);
         beans.getBean(KeyTimeoutProperties.class).keyTimeout().forEach(builder::keyTimeout);
         KeyEventSetting events = new KeyEventSetting();

@@ -42,7 +42,13 @@ final class IgnoredSettings {
     private IgnoredSettings() {}
 
     /** Logs those that are set, at each start of the application. */
-    static void tell(Environment environment, LettuceClientConfiguration client, LockstepProperties own) {
+    static void tell(
+            Environment environment,
+            LettuceClientConfiguration client,
+            LockstepProperties own,
+            FailoverProperties failover) {
+        String callTimeout = own.timeout().toMillis() + " ms"
+                + (failover.waitForFailover() ? ", or as long as a failover needs" : "");
         List<String> set = NAMES.stream()
                 .map(PREFIX::concat)
                 .filter(environment::containsProperty)
@@ -56,10 +62,10 @@ final class IgnoredSettings {
         String timeout = PREFIX + "timeout";
         if (environment.containsProperty(timeout)) {
             log.info(
-                    "{}={} does not end calls, since a failover mostly takes longer: lockstep.timeout does, after {} ms. {}",
+                    "{}={} does not end calls, since a failover mostly takes longer: lockstep.timeout does, after {}. {}",
                     timeout,
                     environment.getProperty(timeout),
-                    own.timeout().toMillis(),
+                    callTimeout,
                     FAIL_FAST);
         }
         List<String> options = new ArrayList<>(
@@ -72,8 +78,8 @@ final class IgnoredSettings {
         }
         if (!options.isEmpty()) {
             log.warn(
-                    "These options of Lettuce end no call, since Lockstep waits out a failover for up to lockstep.timeout ({} ms): {}. {}",
-                    own.timeout().toMillis(),
+                    "These options of Lettuce end no call, since Lockstep waits out a failover for up to lockstep.timeout ({}): {}. {}",
+                    callTimeout,
                     String.join(", ", options),
                     FAIL_FAST);
         }

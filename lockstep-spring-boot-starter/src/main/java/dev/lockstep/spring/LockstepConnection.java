@@ -105,8 +105,9 @@ final class LockstepConnection extends LettuceConnection {
     public void watch(byte[]... keys) {
         boolean first = !selector.isInTransaction() && !isPipelined();
         long began = System.nanoTime();
+        byte[] key = keys.length == 0 ? null : keys[0];
         while (true) {
-            begin(keys.length == 0 ? null : keys[0]);
+            begin(key);
             try {
                 super.watch(keys);
                 return;
@@ -118,6 +119,12 @@ final class LockstepConnection extends LettuceConnection {
                 }
                 selector.endTransaction();
                 LockSupport.parkNanos(PAUSE_NANOS);
+                try {
+                    selector.awaitSlot(key);
+                } catch (RuntimeException e) {
+                    notExecuted.addSuppressed(e);
+                    throw notExecuted;
+                }
             }
         }
     }

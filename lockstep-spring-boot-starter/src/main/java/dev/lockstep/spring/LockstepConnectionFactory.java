@@ -164,8 +164,8 @@ public class LockstepConnectionFactory extends FactorySettings {
         if (!isRunning()) {
             super.getConnection(); // throws, and names the state
         }
-        LettuceConnection connection =
-                doCreateLettuceConnection(null, ofBytes, patience.plus(BACKSTOP).toMillis(), getDatabase());
+        LettuceConnection connection = doCreateLettuceConnection(
+                null, ofBytes, shared.maxTimeout().plus(BACKSTOP).toMillis(), getDatabase());
         connection.setConvertPipelineAndTxResults(getConvertPipelineAndTxResults());
         return connection;
     }

@@ -34,6 +34,7 @@ final class LockstepMeters implements MeterBinder {
         counters.add(
                 "stale.prevented", LockstepStats::staleAnswersPrevented, "Answers older than promised, thrown away");
         counters.add("calls.held", LockstepStats::callsHeld, "Calls that waited for a primary");
+        counters.add("calls.rejected", LockstepStats::callsRejected, "Calls that failed as too many threads waited");
         counters.add("calls.retried", LockstepStats::callsRetried, "Calls sent again, or elsewhere");
         counters.add("writes.confirmed", LockstepStats::writesConfirmed, "Writes that enough replicas held in time");
         counters.add("writes.lost", LockstepStats::writesLost, "Acknowledged writes that a failover took back");

@@ -99,6 +99,11 @@ final class ClientPace implements Pace {
     }
 
     @Override
+    public boolean readsNodeTimeout() {
+        return true;
+    }
+
+    @Override
     public void primaryHas(int counted) {
         connections = counted;
     }

@@ -329,4 +329,14 @@ final class ClusterShards implements Shards {
     public List<SentinelView> sentinels() {
         return List.of();
     }
+
+    @Override
+    public @Nullable FailoverTiming failoverTiming() {
+        return nodes.all().stream()
+                .map(NodeProbe::nodeTimeout)
+                .filter(Objects::nonNull)
+                .max(Comparator.naturalOrder())
+                .map(FailoverTiming::ofCluster)
+                .orElse(null);
+    }
 }

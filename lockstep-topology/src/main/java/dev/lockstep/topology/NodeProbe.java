@@ -64,6 +64,9 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
     /** The nodes' addresses when {@link #hosts} was read; null if it must be read again. */
     private @Nullable Set<ClusterNodes.Place> placesOfHosts;
 
+    /** Written on the event loop. */
+    private volatile @Nullable Duration nodeTimeout;
+
     NodeProbe(NodeAddress address, ProbeContext context) {
         super(
                 address,
@@ -81,6 +84,9 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
             return AdminConnection.text(commands, "PING")
                     .thenApply(pong ->
                             new Answer(null, "", identified ? null : "", null, null, null, null, Abilities.NONE));
+        }
+        if (!identified && context.cluster() && context.pace().readsNodeTimeout()) {
+            readNodeTimeout(commands);
         }
         boolean pinged = identified && standing != null && standing.told() == null;
         CompletableFuture<@Nullable String> replication =
@@ -132,6 +138,20 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
                         nodes.join(),
                         preferred.join(),
                         offered));
+    }
+
+    /** A refusal does not fail the poll: many users and managed services lack CONFIG. */
+    private void readNodeTimeout(RedisAsyncCommands<String, String> commands) {
+        CompletableFuture<?> unused = commands.configGet(FailoverTiming.NODE_TIMEOUT)
+                .toCompletableFuture()
+                .thenAccept(settings ->
+                        nodeTimeout = FailoverTiming.parseMillis(settings.get(FailoverTiming.NODE_TIMEOUT)));
+    }
+
+    /** The node's {@code cluster-node-timeout}; null if it has not told. */
+    @Nullable
+    Duration nodeTimeout() {
+        return nodeTimeout;
     }
 
     /** A section of INFO; null if the endpoint does not offer it, and need not. */

@@ -47,6 +47,7 @@ final class Observation {
     private volatile Topology current;
     private volatile Topology unverified;
     private volatile List<SentinelView> sentinels = List.of();
+    private volatile @Nullable FailoverTiming failoverTiming;
 
     Observation(ProbeContext context, Results results) {
         this.context = context;
@@ -67,6 +68,11 @@ final class Observation {
 
     List<SentinelView> sentinels() {
         return sentinels;
+    }
+
+    @Nullable
+    FailoverTiming failoverTiming() {
+        return failoverTiming;
     }
 
     Diagnosis diagnosis() {
@@ -177,6 +183,7 @@ final class Observation {
 
     private void publish(long now) {
         sentinels = shards.sentinels();
+        failoverTiming = shards.failoverTiming();
         Topology before = current;
         List<Shard> seen = shards.shards();
         TopologyStructure present = TopologyStructure.of(seen);

@@ -354,4 +354,9 @@ final class OneShard implements Shards {
     public List<SentinelView> sentinels() {
         return sentinels == null ? List.of() : sentinels.views();
     }
+
+    @Override
+    public @Nullable FailoverTiming failoverTiming() {
+        return sentinels == null ? null : sentinels.failoverTiming();
+    }
 }

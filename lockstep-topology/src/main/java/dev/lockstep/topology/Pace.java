@@ -101,6 +101,11 @@ interface Pace {
     /** Takes that number from a primary. */
     default void primaryHas(int connections) {}
 
+    /** Whether the probes of a Redis Cluster read {@code cluster-node-timeout}. */
+    default boolean readsNodeTimeout() {
+        return false;
+    }
+
     /**
      * Marks the nodes of a Redis Cluster whose next poll includes the slot map.
      *

@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -18,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param barred those of them that it would never promote, as their priority is 0
  * @param others the other sentinels that it knows: their addresses by their ids
  * @param nowhere how many more it counts that have no address any more, since another sentinel has it
+ * @param downAfter its {@code down-after-milliseconds}; null if it reports none
  */
 record SentinelAnswer(
         @Nullable String id,
@@ -26,7 +28,8 @@ record SentinelAnswer(
         List<NodeAddress> replicas,
         Set<NodeAddress> barred,
         Map<String, NodeAddress> others,
-        int nowhere) {
+        int nowhere,
+        @Nullable Duration downAfter) {
 
     /** The ids of the sentinel itself, if it reports one, and of all others that it knows. */
     Set<String> ids() {
@@ -80,7 +83,8 @@ record SentinelAnswer(
                     copies,
                     barred,
                     others,
-                    nowhere);
+                    nowhere,
+                    FailoverTiming.parseMillis(master.get(FailoverTiming.DOWN_AFTER)));
         }
 
         private static long epoch(@Nullable String text) {

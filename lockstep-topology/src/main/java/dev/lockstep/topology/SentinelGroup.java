@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -165,6 +166,19 @@ final class SentinelGroup {
             answer.replicas().forEach(replica -> nodes.add(context.names().known(replica)));
         }
         return nodes;
+    }
+
+    /** By the last answer of each sentinel, reachable or not; null before the first. */
+    @Nullable
+    FailoverTiming failoverTiming() {
+        return probes.values().stream()
+                .map(SentinelProbe::answer)
+                .filter(Objects::nonNull)
+                .map(SentinelAnswer::downAfter)
+                .filter(Objects::nonNull)
+                .max(Comparator.naturalOrder())
+                .map(FailoverTiming::ofSentinel)
+                .orElse(null);
     }
 
     /** Whether every sentinel has answered or failed. */

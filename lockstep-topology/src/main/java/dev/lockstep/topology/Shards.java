@@ -41,4 +41,8 @@ sealed interface Shards permits OneShard, ClusterShards {
     Diagnosis diagnosis();
 
     List<SentinelView> sentinels();
+
+    /** See {@link TopologyWatcher#failoverTiming()}. */
+    @Nullable
+    FailoverTiming failoverTiming();
 }

@@ -260,6 +260,14 @@ public final class TopologyWatcher implements AutoCloseable {
         return observation.sentinels();
     }
 
+    /**
+     * How long a failover takes; null if the servers have not told. A single server's address never does. A Redis Cluster tells only a
+     * {@linkplain #openForClient client's watcher} that may run {@code CONFIG GET}, once for each connection.
+     */
+    public @Nullable FailoverTiming failoverTiming() {
+        return observation.failoverTiming();
+    }
+
     /** The address that the topology uses for a node, given its IP address or a host name that it announces. */
     public NodeAddress known(NodeAddress named) {
         return names.known(named);

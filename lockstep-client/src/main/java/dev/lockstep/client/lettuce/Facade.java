@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Lettuce's typed API (about 500 methods, sync and async) over a {@link Dispatcher} instead of a socket. */
@@ -32,6 +33,9 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
     private static final Duration FOR_EVER = Duration.ofDays(3650);
 
     private final Dispatcher dispatcher;
+
+    /** Null once {@link #setTimeout} has replaced it. */
+    private volatile @Nullable Supplier<Duration> timeoutSource;
 
     /** Tells Lettuce that the last MULTI has failed; null if there is nothing to tell. */
     private volatile @Nullable Runnable failedMulti;
@@ -44,7 +48,7 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
     public static <K, V> Facade<K, V> over(
             Dispatcher dispatcher,
             RedisCodec<K, V> codec,
-            Duration timeout,
+            Supplier<Duration> timeout,
             ClientOptions options,
             ClientResources resources) {
         Writer writer = new Writer(dispatcher, resources, Spans.of(resources, dispatcher.peer()));
@@ -53,8 +57,9 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
         return facade;
     }
 
-    private Facade(Dispatcher dispatcher, Writer writer, RedisCodec<K, V> codec, Duration timeout) {
-        super(writer, NoPushes.INSTANCE, codec, timeout);
+    private Facade(Dispatcher dispatcher, Writer writer, RedisCodec<K, V> codec, Supplier<Duration> timeout) {
+        super(writer, NoPushes.INSTANCE, codec, timeout.get());
+        this.timeoutSource = timeout;
         this.dispatcher = dispatcher;
     }
 
@@ -78,8 +83,15 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
     }
 
     @Override
+    public Duration getTimeout() {
+        Supplier<Duration> source = timeoutSource;
+        return source == null ? super.getTimeout() : source.get();
+    }
+
+    @Override
     public void setTimeout(Duration timeout) {
         super.setTimeout(timeout);
+        timeoutSource = null;
         if (dispatcher != null) { // Lettuce's constructor calls this, too
             dispatcher.timeout(limit());
         }

@@ -119,7 +119,9 @@ final class Client {
                 1 << 20,
                 world.oneIn(8, "small-journal") ? 500 : 1 << 20,
                 Duration.ofMillis(50),
-                OnUncovered.WAIT);
+                OnUncovered.WAIT,
+                false,
+                Limits.UNLIMITED);
         Learns learns = world.oneIn(2, "listener")
                 ? Learns.BY_LISTENER
                 : world.oneIn(2, "fail")

@@ -87,6 +87,8 @@ public final class Call {
     /** When the application made the call, by the scheduler's clock. */
     public final long invokedAt;
 
+    private final long timeoutNanos;
+
     /** When the call times out. Moves earlier if a durable write has its own limit for the confirmation. */
     public volatile long deadline;
 
@@ -101,6 +103,12 @@ public final class Call {
     /** The floor on which the call counts as an unanswered write; null if there is none. */
     private volatile @Nullable Floor counted;
 
+    /** The application's thread that made the call. Set before the call is submitted. */
+    public Thread caller;
+
+    /** Whether the call is in a {@link HeldCalls}. */
+    public volatile boolean held;
+
     /** The event loop thread that blocks until the call is answered; null for nearly all calls. */
     private final @Nullable Thread blocked;
 
@@ -114,7 +122,7 @@ public final class Call {
     public Carrier queuedOn;
 
     /** The node that the call was last written to; null before that, and after {@link #takeBack}. */
-    volatile @Nullable NodeAddress sentTo;
+    public volatile @Nullable NodeAddress sentTo;
     /** Whether an earlier attempt was written and never answered. */
     public volatile boolean maybeApplied;
     /** The run ID of the only process that can continue the call's scan; null if any primary can execute the call. */
@@ -163,8 +171,9 @@ public final class Call {
             readOnly = true;
         }
         this.invokedAt = now;
-        this.deadline = now + policy.timeoutNanos();
-        Thread caller = Thread.currentThread();
+        this.timeoutNanos = policy.timeoutNanos();
+        this.deadline = now + timeoutNanos;
+        this.caller = Thread.currentThread();
         this.blocked = caller instanceof FastThreadLocalThread && isWaitedFor(command) ? caller : null;
     }
 
@@ -199,6 +208,10 @@ public final class Call {
         if (asking) { // saves most calls a volatile write
             asking = false;
         }
+    }
+
+    public @Nullable CallDestination destination() {
+        return destination;
     }
 
     /** What the call's session has seen of the shard. */
@@ -295,6 +308,10 @@ public final class Call {
         }
     }
 
+    public boolean isConfirming() {
+        return unconfirmed != null;
+    }
+
     /** Whether the call has ended, or its caller has cancelled it. */
     public boolean isDone() {
         return state == ENDED || command.isDone();
@@ -342,8 +359,8 @@ public final class Call {
     void expire() {
         CallDestination to = destination;
         long limit = unconfirmed == null
-                ? policy.timeoutNanos()
-                : Math.min(policy.timeoutNanos(), policy.confirmation().timeoutNanos());
+                ? timeoutNanos
+                : Math.min(timeoutNanos, policy.confirmation().timeoutNanos());
         String when = "within its timeout of " + Durations.text(limit);
         Carrier link = queuedOn;
         if (state == UNSENT && link != null && !link.isDead()) {
@@ -366,6 +383,12 @@ public final class Call {
                 return;
             }
         }
+    }
+
+    /** As {@link #giveUp}, but leaves a call alone that is in flight. Returns whether it has failed the call. */
+    public boolean giveUpIfUnsent(String when, String trouble) {
+        return ended(STATE.compareAndSet(this, UNSENT, ENDED))
+                && command.completeExceptionally(why(UNSENT, when, trouble));
     }
 
     /** The fence runs before the caller learns of the failure, so that the caller's next write cannot be overtaken. */

@@ -27,7 +27,14 @@ public final class Deadlines {
     private static final long AFTER_STALL = TimeUnit.MILLISECONDS.toNanos(30);
     private static final int STRIPES = 4;
 
+    /** Ends calls before their deadline. Runs with each sweep, on the timer thread and under no lock. */
+    public interface Limiter {
+        /** Returns whether it has ended any of the open calls. */
+        boolean enforce(List<Call> open, long now);
+    }
+
     private final Scheduler scheduler;
+    private final @Nullable Limiter limiter;
 
     /** Takes ended calls out of the queues in which they count against a limit. */
     private final Runnable afterExpiry;
@@ -44,7 +51,8 @@ public final class Deadlines {
 
     private volatile long sweptAt;
 
-    public Deadlines(Scheduler scheduler, Runnable afterExpiry) {
+    public Deadlines(Scheduler scheduler, Runnable afterExpiry, @Nullable Limiter limiter) {
+        this.limiter = limiter;
         this.afterExpiry = afterExpiry;
         this.scheduler = scheduler;
         this.sweptAt = scheduler.now();
@@ -127,10 +135,22 @@ public final class Deadlines {
             });
         }
         due.forEach(this::expire);
+        if (limiter != null && limiter.enforce(openCalls(), now)) {
+            expired = true;
+        }
         if (expired) {
             expired = false;
             afterExpiry.run();
         }
+    }
+
+    private synchronized List<Call> openCalls() {
+        return List.copyOf(open);
+    }
+
+    /** Whether a thread that waits without a call of its own must add one, so that it is counted. */
+    public boolean hasLimiter() {
+        return limiter != null;
     }
 
     private void expire(Call call) {

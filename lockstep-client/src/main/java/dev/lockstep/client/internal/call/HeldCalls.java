@@ -36,7 +36,7 @@ public final class HeldCalls {
     public void addLast(Call call) {
         if (!call.isDone()) { // otherwise it would count against the bounds until the next sweep
             queue.addLast(call);
-            bounds.added(call.request.length());
+            added(call);
         }
     }
 
@@ -44,14 +44,14 @@ public final class HeldCalls {
     public void addFirst(List<Call> calls) {
         for (int i = calls.size() - 1; i >= 0; i--) {
             queue.addFirst(calls.get(i));
-            bounds.added(calls.get(i).request.length());
+            added(calls.get(i));
         }
     }
 
     /** Hands the calls out in order, until {@code takes} refuses one. */
     public void drain(Predicate<Call> takes) {
         for (Call next = queue.pollFirst(); next != null; next = queue.pollFirst()) {
-            bounds.removed(next.request.length());
+            removed(next);
             if (!next.isDone() && !takes.test(next)) {
                 addFirst(List.of(next));
                 return;
@@ -74,7 +74,7 @@ public final class HeldCalls {
             boolean gone = which.test(call);
             if (gone) {
                 removed.add(call);
-                bounds.removed(call.request.length());
+                removed(call);
             }
             return gone;
         });
@@ -83,5 +83,15 @@ public final class HeldCalls {
 
     public List<Call> removeAll() {
         return remove(call -> true);
+    }
+
+    private void added(Call call) {
+        call.held = true;
+        bounds.added(call.request.length());
+    }
+
+    private void removed(Call call) {
+        call.held = false;
+        bounds.removed(call.request.length());
     }
 }

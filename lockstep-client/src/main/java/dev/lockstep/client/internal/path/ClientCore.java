@@ -9,6 +9,8 @@ import dev.lockstep.client.internal.call.Freshness;
 import dev.lockstep.client.internal.call.Policy;
 import dev.lockstep.client.internal.history.Floors;
 import dev.lockstep.client.internal.route.Routes;
+import dev.lockstep.client.internal.route.WaitingThreadLimit;
+import dev.lockstep.client.internal.runtime.CallTimeout;
 import dev.lockstep.client.internal.runtime.Environment;
 import dev.lockstep.client.internal.runtime.Limits;
 import dev.lockstep.client.lettuce.Dispatcher;
@@ -27,6 +29,7 @@ public final class ClientCore {
     public final Environment environment;
     public final Routes routes;
     public final Deadlines deadlines;
+    public final CallTimeout timeout;
     final KeyTimeouts keyTimeouts;
 
     /** The policy of the client's view {@code primary()}. All other policies are made from it. */
@@ -44,16 +47,21 @@ public final class ClientCore {
         this.environment = environment;
 
         this.routes = new Routes(environment, limits, this::dispatchInCluster);
-        this.deadlines = new Deadlines(environment.scheduler(), routes::sweep);
+        this.deadlines = new Deadlines(
+                environment.scheduler(),
+                routes::sweep,
+                limits.maxWaitingThreads() == Limits.UNLIMITED
+                        ? null
+                        : new WaitingThreadLimit(routes, limits.maxWaitingThreads()));
         this.keyTimeouts = new KeyTimeouts(keyTimeouts);
-        long timeout = environment.deployment().timeout().toNanos();
+        this.timeout = new CallTimeout(environment, limits.waitForFailover());
         this.policy = new Policy(
-                Freshness.PRIMARY, false, timeout, Confirmation.NONE, RepairPolicy.REPORT, onRollback, floors);
+                Freshness.PRIMARY, false, timeout::nanos, Confirmation.NONE, RepairPolicy.REPORT, onRollback, floors);
         this.commandLookup = new CommandLookup(path(policy.onRollback(OnRollback.REPORT), StringCodec.UTF8));
     }
 
     private void dispatchInCluster(Call early) {
-        new CommandPath(this, early.policy, early.decodesSafely).dispatchInCluster(early);
+        new CommandPath(this, early.policy, early.decodesSafely, null).dispatchInCluster(early);
     }
 
     public long now() {
@@ -73,7 +81,7 @@ public final class ClientCore {
         return Facade.over(
                 dispatcher,
                 codec,
-                Duration.ofNanos(chosen.timeoutNanos()),
+                () -> Duration.ofNanos(chosen.timeoutNanos()),
                 ClientOptions.create(),
                 environment.resources());
     }

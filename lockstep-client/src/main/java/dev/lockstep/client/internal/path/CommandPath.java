@@ -35,11 +35,15 @@ public final class CommandPath {
     private final boolean safeCodec;
     private final SlotPath slots;
 
+    /** The thread on whose behalf this path sends a delayed call; null for the current thread. */
+    private final @Nullable Thread caller;
+
     CommandPath(ClientCore core, Policy policy, RedisCodec<?, ?> codec) {
-        this(core, policy, codec.getClass() == StringCodec.class || codec.getClass() == ByteArrayCodec.class);
+        this(core, policy, codec.getClass() == StringCodec.class || codec.getClass() == ByteArrayCodec.class, null);
     }
 
-    CommandPath(ClientCore core, Policy policy, boolean safeCodec) {
+    CommandPath(ClientCore core, Policy policy, boolean safeCodec, @Nullable Thread caller) {
+        this.caller = caller;
         this.core = core;
         this.routes = core.routes;
         this.policy = policy;
@@ -48,7 +52,11 @@ public final class CommandPath {
     }
 
     CommandPath with(Policy other) {
-        return new CommandPath(core, other, safeCodec);
+        return new CommandPath(core, other, safeCodec, caller);
+    }
+
+    private CommandPath continuing(Call delayed, Duration remaining) {
+        return new CommandPath(core, policy.within(remaining), safeCodec, delayed.caller);
     }
 
     Policy policy() {
@@ -115,7 +123,7 @@ public final class CommandPath {
         Duration left = Duration.ofNanos(early.deadline - core.now());
         if (left.toNanos() > Deadlines.SWEEP && early.claim()) {
             try {
-                with(early.policy.within(left)).slots.dispatch(early.command, early.request, early.traits);
+                continuing(early, left).slots.dispatch(early.command, early.request, early.traits);
             } catch (RuntimeException e) {
                 early.command.completeExceptionally(e);
             }
@@ -138,7 +146,7 @@ public final class CommandPath {
         if (left.toNanos() <= Deadlines.SWEEP || !held.claim()) {
             return false;
         }
-        with(policy.within(left)).dispatchOrFail(command, held.request, traits);
+        continuing(held, left).dispatchOrFail(command, held.request, traits);
         return true;
     }
 
@@ -175,6 +183,9 @@ public final class CommandPath {
     private Call call(RedisCommand<?, ?, ?> command, Request request, CommandTraits traits, int slot, long now) {
         Call call = new Call(command, request, traits, slot, core.keyTimeouts.limit(policy, command, request), now);
         call.decodesSafely = safeCodec;
+        if (caller != null) {
+            call.caller = caller;
+        }
 
         return call;
     }

@@ -25,6 +25,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.ErrorReplies;
 import io.lettuce.core.RedisCommandTimeoutException;
+import io.lettuce.core.protocol.AsyncCommand;
 import io.lettuce.core.protocol.CommandType;
 import io.lettuce.core.protocol.ProtocolKeyword;
 import io.lettuce.core.protocol.RedisCommand;
@@ -133,6 +134,7 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
         long deadline = core.now() + policy.timeoutNanos();
         boolean interrupted = false;
         AtomicReference<@Nullable String> obstacle = new AtomicReference<>();
+        CompletableFuture<?> waiting = registerWaiting(core, policy, slotOfKeys.getAsInt());
         try {
             for (int misses = 0, failures = 0; ; ) {
                 interrupted |= Thread.interrupted();
@@ -165,6 +167,11 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
                                     ? obstacle.get()
                                     : (shard == null ? core.routes.destination(Math.max(0, slot)) : shard).trouble()));
                 }
+                if (waiting.isDone()) {
+                    throw new NoPrimaryException(
+                            "No exclusive connection was opened: there was no primary, and the limit of"
+                                    + " waiting threads was reached (maxWaitingThreads)");
+                }
                 long pause = primary == null
                         ? POLL
                         : greeted == null ? FAILURES.nanos(failures++) : MISSES.nanos(misses / 2);
@@ -173,10 +180,27 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
                         .await(new CompletableFuture<>(), Math.min(pause, Math.max(POLL, deadline - core.now())));
             }
         } finally {
+            waiting.cancel(false);
             if (interrupted) {
                 Thread.currentThread().interrupt();
             }
         }
+    }
+
+    /** Counts this thread against {@code maxWaitingThreads}, by a call that is never sent. The future fails if the limit rejects it. */
+    private static CompletableFuture<?> registerWaiting(ClientCore core, Policy policy, int slot) {
+        var command = new AsyncCommand<>(OwnCommand.text(CommandType.MULTI));
+        if (core.deadlines.hasLimiter()) {
+            Policy outlasting = policy.within(Duration.ofDays(1));
+            core.deadlines.add(new Call(
+                    command,
+                    Request.of(command),
+                    CommandTraits.of(command),
+                    Math.max(0, slot),
+                    outlasting,
+                    core.now()));
+        }
+        return command;
     }
 
     /** Has a time limit of its own, since Lettuce's limit needs the event loop, which may be blocked or gone. */

@@ -56,7 +56,7 @@ public record SessionPositions(ClientCore core, Floors floors) {
     }
 
     private void await(ShardRoute shard, Mark mark) {
-        Duration patience = core.environment.deployment().timeout();
+        Duration patience = Duration.ofNanos(core.timeout.nanos());
         CompletableFuture<Void> settled = new CompletableFuture<>();
         mark.whenSettled(() -> settled.complete(null));
         shard.primary.demand();

@@ -9,6 +9,7 @@ public final class Counters {
     public final LongAdder fallbacks = new LongAdder();
     public final LongAdder staleAnswers = new LongAdder();
     public final LongAdder held = new LongAdder();
+    public final LongAdder rejected = new LongAdder();
     public final LongAdder retried = new LongAdder();
     public final LongAdder confirmed = new LongAdder();
     public final LongAdder lost = new LongAdder();

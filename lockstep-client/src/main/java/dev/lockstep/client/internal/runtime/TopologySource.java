@@ -1,6 +1,7 @@
 package dev.lockstep.client.internal.runtime;
 
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.FailoverTiming;
 import dev.lockstep.topology.HistoryGraph;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
@@ -33,6 +34,10 @@ public interface TopologySource {
         return false;
     }
 
+    default @Nullable FailoverTiming failoverTiming() {
+        return null;
+    }
+
     long dialPause();
 
     long questionPause();
@@ -57,6 +62,11 @@ public interface TopologySource {
         @Override
         public boolean isWeighingRival() {
             return watcher.isWeighingRival();
+        }
+
+        @Override
+        public @Nullable FailoverTiming failoverTiming() {
+            return watcher.failoverTiming();
         }
 
         @Override

@@ -47,13 +47,20 @@ class DeadlinesTest {
                     throw new UnsupportedOperationException();
                 }
             },
-            () -> {});
+            () -> {},
+            null);
 
     private Call add() {
         var command = new AsyncCommand<>(new Command<>(CommandType.PING, new StatusOutput<>(UTF8)));
         Floors floors = Floors.shared((shard, seen, history) -> {});
         Policy policy = new Policy(
-                Freshness.PRIMARY, false, TIMEOUT, Confirmation.NONE, RepairPolicy.REPORT, OnRollback.REPORT, floors);
+                Freshness.PRIMARY,
+                false,
+                () -> TIMEOUT,
+                Confirmation.NONE,
+                RepairPolicy.REPORT,
+                OnRollback.REPORT,
+                floors);
         Call call = new Call(command, Request.of(command), CommandTraits.of(command), -1, policy, now);
         deadlines.add(call);
         return call;

@@ -165,7 +165,7 @@ class GroupCommitSequenceTest {
             Policy policy = new Policy(
                     Freshness.PRIMARY,
                     false,
-                    1_000_000_000,
+                    () -> 1_000_000_000,
                     new Confirmation(demand, null),
                     RepairPolicy.REPORT,
                     OnRollback.REPORT,

@@ -1,0 +1,173 @@
+package dev.lockstep.client;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import dev.lockstep.topology.Deployment;
+import io.lettuce.core.RedisException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
+
+/** How long calls wait for an unavailable shard, and how many threads may do so. */
+@Tag("long")
+@Timeout(120)
+class WaitingCallsIT {
+
+    private static final Duration BOUND = Duration.ofSeconds(40);
+
+    private static Lockstep.Builder builder(LocalDeployment redis, int timeoutSeconds) {
+        return Lockstep.builder(Deployment.parse(redis.uri()).toBuilder()
+                .timeout(Duration.ofSeconds(timeoutSeconds))
+                .build());
+    }
+
+    private static List<CompletableFuture<Object>> onThreads(int count, IntFunction<Object> call) {
+        return IntStream.range(0, count)
+                .mapToObj(i -> CompletableFuture.supplyAsync(() -> call.apply(i), task -> new Thread(task).start()))
+                .toList();
+    }
+
+    /** Waits until all but two of the calls are rejected, and returns these two. */
+    private static List<CompletableFuture<Object>> admitted(
+            List<CompletableFuture<Object>> calls, Class<? extends Exception> rejection) {
+        await().atMost(BOUND)
+                .until(() -> calls.stream().filter(call -> !call.isDone()).count() == 2);
+        calls.stream()
+                .filter(CompletableFuture::isDone)
+                .forEach(call -> assertThatThrownBy(call::join)
+                        .hasCauseInstanceOf(rejection)
+                        .hasMessageContaining("maxWaitingThreads"));
+        return calls.stream().filter(call -> !call.isDone()).toList();
+    }
+
+    @Test
+    void callsOutlastTheConfiguredTimeoutOnlyIfAskedTo() {
+        try (LocalDeployment redis =
+                        LocalRedis.sentinel().downAfter(Duration.ofSeconds(4)).start();
+                LogLines log = new LogLines();
+                Lockstep warned = builder(redis, 1).connectLater();
+                Lockstep longEnough = builder(redis, 7).connectLater();
+                Lockstep waiting = builder(redis, 1).waitForFailover(true).connectLater()) {
+            var commands = waiting.primary().sync();
+            await().atMost(BOUND)
+                    .until(() -> Stream.of(warned, longEnough, waiting).allMatch(each -> each.trouble() == null));
+            assertThat(waiting.primary().timeout()).hasSeconds(16);
+            redis.primary().kill();
+            await().atMost(BOUND).until(() -> warned.trouble() != null && waiting.trouble() != null);
+
+            var plain = warned.primary().async().get("n").toCompletableFuture();
+            var explicit = waiting.primary()
+                    .within(Duration.ofSeconds(1))
+                    .async()
+                    .get("n")
+                    .toCompletableFuture();
+            assertThat(commands.set("n", "1")).isEqualTo("OK");
+
+            assertThatThrownBy(plain::join).hasMessageContaining("timeout of 1 s");
+            assertThatThrownBy(explicit::join).hasMessageContaining("timeout of 1 s");
+            assertThat(log.containing(
+                            "a failover takes", ":" + redis.sentinels().get(0).port()))
+                    .singleElement()
+                    .asString()
+                    .contains("WARN", "about 6 s (down-after-milliseconds is 4000)", "waitForFailover(true)");
+        }
+    }
+
+    @Test
+    void aClusterTellsItsNodeTimeoutOnlyWithThePermission() {
+        try (LocalDeployment redis = LocalRedis.cluster()
+                .replicas(0)
+                .nodeTimeout(Duration.ofSeconds(8))
+                .start()) {
+            try (Lockstep cache = builder(redis, 15).waitForFailover(true).connect()) {
+                assertThat(cache.primary().timeout()).hasSeconds(24);
+            }
+            redis.dataNodes().forEach(node -> node.command("ACL", "SETUSER", "default", "-config"));
+            try (Lockstep cache = builder(redis, 15).waitForFailover(true).connect()) {
+                assertThat(cache.primary().timeout()).hasSeconds(42);
+            }
+        }
+    }
+
+    @Test
+    void aFrozenPrimaryKeepsNoMoreThreadsThanAllowed() {
+        try (LocalDeployment redis = LocalRedis.standalone().replicas(1).start();
+                Lockstep cache = builder(redis, 90).maxWaitingThreads(2).connect()) {
+            LocalServer primary = redis.primary();
+            var commands = cache.primary().sync();
+            cache.primary().writing(Durability.allReplicas()).sync().set("key", "value");
+            var workers = onThreads(3, i -> commands.blpop(0, "jobs"));
+            await().atMost(BOUND)
+                    .until(() ->
+                            String.valueOf(primary.command("INFO", "clients")).contains("blocked_clients:3"));
+            onThreads(
+                            8,
+                            i -> IntStream.range(0, 200)
+                                    .mapToLong(n -> commands.incr("busy"))
+                                    .sum())
+                    .forEach(CompletableFuture::join);
+
+            primary.pause();
+            var waiting = admitted(onThreads(6, i -> commands.incr("n")), RedisException.class);
+
+            assertThatThrownBy(() -> commands.incr("rejected")).isInstanceOf(NoPrimaryException.class);
+            assertThatThrownBy(cache::exclusive).hasMessageContaining("maxWaitingThreads");
+            assertThat(cache.primary().batch(calls -> calls.incr("rejected")))
+                    .singleElement()
+                    .isInstanceOf(NoPrimaryException.class);
+            var replica =
+                    cache.newSession().replica().reading(Consistency.any()).sync();
+            for (int i = 0; i < 500; i++) {
+                assertThat(replica.get("key")).isEqualTo("value");
+            }
+            var ofEventLoop = Mono.fromCompletionStage(
+                            () -> cache.primary().async().incr("reactive"))
+                    .subscribeOn(Schedulers.parallel())
+                    .toFuture();
+            await().atMost(BOUND).until(() -> cache.stats().callsRejected() == 7);
+
+            primary.resume();
+            waiting.forEach(CompletableFuture::join);
+            assertThat(ofEventLoop.join()).isOne();
+            assertThat(commands.get("rejected")).isNull();
+            commands.rpush("jobs", "1", "2", "3");
+            workers.forEach(CompletableFuture::join);
+        }
+    }
+
+    @Test
+    void allShardsOfAClusterThatIsDownShareOneLimit() {
+        try (LocalDeployment redis =
+                        LocalRedis.cluster().replicas(0).fullCoverage(true).start();
+                Lockstep cache = builder(redis, 90).maxWaitingThreads(2).connect()) {
+            LocalServer frozen = redis.primary(16383);
+            List<LocalServer> others =
+                    redis.primaries().stream().filter(node -> node != frozen).toList();
+            frozen.pause();
+            await().atMost(BOUND)
+                    .until(() -> others.stream()
+                            .allMatch(node -> String.valueOf(node.command("CLUSTER", "INFO"))
+                                    .contains("cluster_state:fail")));
+
+            // The keys belong to the first and the second shard.
+            var waiting = admitted(
+                    onThreads(8, i -> cache.primary().sync().incr(i % 2 == 0 ? "b" : "c")), NoPrimaryException.class);
+
+            frozen.resume();
+            waiting.forEach(CompletableFuture::join);
+        }
+    }
+}
