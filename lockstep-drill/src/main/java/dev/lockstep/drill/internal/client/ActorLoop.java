@@ -2,6 +2,8 @@ package dev.lockstep.drill.internal.client;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
@@ -9,10 +11,10 @@ import org.jspecify.annotations.Nullable;
 
 /** One thread of a workload: makes the calls at its pace and records their outcomes. */
 final class ActorLoop implements Runnable {
-    /** What all workers of a client have counted so far, for the progress display. */
-    record Tally(LongAdder ok, LongAdder failed, LongAdder unconfirmed) {
+    /** What all workers of a client have counted so far. */
+    record Tally(LongAdder ok, LongAdder failed, LongAdder unconfirmed, Map<Integer, Long> bySlot) {
         Tally() {
-            this(new LongAdder(), new LongAdder(), new LongAdder());
+            this(new LongAdder(), new LongAdder(), new LongAdder(), new ConcurrentHashMap<>());
         }
     }
 
@@ -80,6 +82,7 @@ final class ActorLoop implements Runnable {
         }
         calls.add(new RecordedCall(actor, next.op(), next.key().id(), value, invoked, clock.getAsLong(), outcome));
         (outcome.ok() ? tally.ok() : tally.failed()).increment();
+        tally.bySlot().merge(next.key().slot(), 1L, Long::sum);
         if (outcome.kind() == CallOutcome.Kind.UNCONFIRMED) {
             tally.unconfirmed().increment();
         }

@@ -84,6 +84,10 @@ public final class ClientExecution implements AutoCloseable {
         Set<Integer> keySlots = application.keys().stream().map(Key::slot).collect(Collectors.toSet());
         FaultLoop faults = servers.faults(
                 schedule, keySlots, () -> application.counts().get(0).ok(), process);
+        faults.addObserver(new CallQuota(
+                () -> application.counts().get(0),
+                servers.placement(),
+                settings.load().threads()));
         Runnable meanwhile = () -> {
             application.tick();
             servers.reportProgress(schedule.length().toNanos(), application::counts);

@@ -6,18 +6,21 @@ import dev.lockstep.drill.internal.faults.Daemons;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.function.LongSupplier;
 
 /** Runs one client of a drill: starts its threads on its keys, and collects their history. */
 final class ClientRun implements AutoCloseable {
     private final Subject subject;
     private final WorkloadKeys keyspace;
+    private final LongSupplier clock;
     private final ActorLoop.Tally tally = new ActorLoop.Tally();
     private final List<ActorLoop> workers = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
 
     ClientRun(Subject subject, DrillSettings.Load load, long seed, LongSupplier clock) {
         this.subject = subject;
+        this.clock = clock;
         Crew crew = Crew.of(load.threads(), seed);
         this.keyspace = new WorkloadKeys(subject.name(), crew.writers());
         long period = 1_000_000_000L * load.threads() / load.rate();
@@ -60,7 +63,9 @@ final class ClientRun implements AutoCloseable {
                 subject.name(),
                 tally.ok().sum(),
                 tally.failed().sum(),
-                tally.unconfirmed().sum());
+                tally.unconfirmed().sum(),
+                clock.getAsLong(),
+                Map.copyOf(tally.bySlot()));
     }
 
     ClientRecord record() {

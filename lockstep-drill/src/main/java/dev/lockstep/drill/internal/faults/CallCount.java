@@ -3,15 +3,24 @@ package dev.lockstep.drill.internal.faults;
 import dev.lockstep.drill.DrillListener;
 import dev.lockstep.drill.Figures;
 import java.io.Serializable;
+import java.util.Map;
 
 /**
  * How many calls one client or cache has made until some moment.
  *
  * @param unconfirmed how many of the failed calls are writes as in {@link Figures#unconfirmed}
+ * @param atNanos a moment just before the count, on the drill's clock
+ * @param bySlot all calls that have ended, by the slot of their key
  */
-public record CallCount(String client, long ok, long failed, long unconfirmed) implements Serializable {
+public record CallCount(String client, long ok, long failed, long unconfirmed, long atNanos, Map<Integer, Long> bySlot)
+        implements Serializable {
 
     static final CallCount NONE = new CallCount("", 0, 0, 0);
+
+    /** For a workload that does not count by slot. */
+    public CallCount(String client, long ok, long failed, long unconfirmed) {
+        this(client, ok, failed, unconfirmed, 0, Map.of());
+    }
 
     /** What the client has done in the given time since an earlier count. */
     DrillListener.Calls since(CallCount before, long nanos) {

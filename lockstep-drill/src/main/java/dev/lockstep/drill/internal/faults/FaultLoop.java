@@ -35,6 +35,7 @@ public final class FaultLoop {
         final long from;
         long healed = -1;
         long callsUntilHealed;
+        boolean needsMoreCalls;
 
         Running(FaultRun run, long from) {
             this.run = run;
@@ -50,6 +51,7 @@ public final class FaultLoop {
     private final ObservedShards observed;
     private final ServerPoller poller;
     private final LongSupplier calls;
+    private final List<FaultObserver> observers = new ArrayList<>();
     private final Consumer<String> progress;
     private final Deque<Schedule.Step> due;
     private final List<Running> running = new ArrayList<>();
@@ -77,6 +79,10 @@ public final class FaultLoop {
         this.due = new ArrayDeque<>(schedule.steps());
     }
 
+    public void addObserver(FaultObserver observer) {
+        observers.add(observer);
+    }
+
     /** Does what is due. Blocks while a server starts again, which is a fraction of a second. */
     void tick(long now) {
         beginDue(now);
@@ -91,7 +97,9 @@ public final class FaultLoop {
             } else if (fault.healed < 0 && now > ends + PATIENCE_NANOS) {
                 giveUp("The fault \"" + text(fault) + "\" had not taken effect after " + Words.at(now - fault.from));
             }
-            if (fault.healed >= 0 && now > fault.healed + PATIENCE_NANOS) {
+            FaultWindow soFar = window(fault, now);
+            fault.needsMoreCalls = observers.stream().anyMatch(observer -> observer.needsMoreCalls(soFar));
+            if (fault.healed >= 0 && now > fault.healed + PATIENCE_NANOS && !poller.isWhole()) {
                 giveUp("The deployment was not whole again " + Words.at(now - fault.healed) + " after \"" + text(fault)
                         + "\" was healed: " + poller.trouble());
             }
@@ -115,6 +123,7 @@ public final class FaultLoop {
     /** Whether the fault is healed, and since then every node was polled and enough calls were made. */
     private boolean isHealed(Running fault, long now) {
         return fault.healed >= 0
+                && !fault.needsMoreCalls
                 && now > fault.healed + ServerPoller.SURELY_ASKED_NANOS
                 && (calls.getAsLong() - fault.callsUntilHealed >= CALLS_AFTERWARDS
                         || now > Math.max(fault.healed, lastPaused) + LONGEST_WAIT_NANOS);
@@ -126,7 +135,8 @@ public final class FaultLoop {
             return;
         }
         if (!canBegin(step.fault()) || waitsForNext(step)) {
-            waitingSince = waitingSince < 0 ? now : waitingSince;
+            boolean awaitsCalls = running.stream().anyMatch(fault -> fault.needsMoreCalls);
+            waitingSince = waitingSince < 0 || awaitsCalls ? now : waitingSince;
             if (now > waitingSince + PATIENCE_NANOS) {
                 giveUp("The deployment was not whole again " + Words.at(now - waitingSince) + " after "
                         + step.fault().kind().id() + " was due: " + poller.trouble());
@@ -199,7 +209,7 @@ public final class FaultLoop {
             Running fault = all.next();
             if (isHealed(fault, now)) {
                 all.remove();
-                done.add(window(fault, now));
+                done.add(window(fault, context.clock().getAsLong())); // a restart may have delayed this tick
                 progress.accept("whole again after: " + text(fault));
             }
         }

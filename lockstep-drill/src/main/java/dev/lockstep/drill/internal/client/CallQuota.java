@@ -1,0 +1,77 @@
+package dev.lockstep.drill.internal.client;
+
+import dev.lockstep.drill.FaultKind;
+import dev.lockstep.drill.FaultWindow;
+import dev.lockstep.drill.internal.faults.CallCount;
+import dev.lockstep.drill.internal.faults.FaultLoop;
+import dev.lockstep.drill.internal.faults.FaultObserver;
+import dev.lockstep.drill.internal.faults.Placement;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps each fault's window open until it has the calls that {@link ClientJudge} requires. A fixed time or total would not do: the
+ * machine may be slow, and a shard gets few calls once most of its keys have moved away.
+ */
+final class CallQuota implements FaultObserver {
+
+    /** Without any progress for this long, the window closes, and the verdict is UNKNOWN. It exceeds a pause of the application. */
+    private static final long MAX_STALL_NANOS = 30_000_000_000L;
+
+    private record FaultId(FaultKind kind, long fromNanos) {}
+
+    private static final class Progress {
+        /** The first count after the fault began. A count from another process may be older, above all while that is frozen. */
+        @Nullable
+        CallCount baseline;
+
+        long missingCalls = Long.MAX_VALUE;
+        long advancedAtNanos;
+    }
+
+    private final Supplier<CallCount> counts;
+    private final Placement placement;
+    private final int threads;
+    private final Map<FaultId, Progress> byFault = new HashMap<>();
+
+    CallQuota(Supplier<CallCount> counts, Placement placement, int threads) {
+        this.counts = counts;
+        this.placement = placement;
+        this.threads = threads;
+    }
+
+    @Override
+    public boolean needsMoreCalls(FaultWindow soFar) {
+        Progress progress = byFault.computeIfAbsent(new FaultId(soFar.kind(), soFar.fromNanos()), id -> new Progress());
+        if (progress.missingCalls == 0) {
+            return false;
+        }
+        CallCount count = counts.get();
+        if (progress.baseline == null && count.atNanos() >= soFar.fromNanos()) {
+            progress.baseline = count;
+        }
+        long missing = missingCalls(soFar.shard(), Objects.requireNonNullElse(progress.baseline, count), count);
+        if (missing != progress.missingCalls) {
+            progress.missingCalls = missing;
+            progress.advancedAtNanos = soFar.settledNanos();
+        }
+        return missing > 0 && soFar.settledNanos() - progress.advancedAtNanos < MAX_STALL_NANOS;
+    }
+
+    private long missingCalls(int shard, CallCount before, CallCount after) {
+        // Each thread may have ended one call before the fault, and counted it after the baseline.
+        long inAll = FaultLoop.CALLS_PER_FAULT + (long) threads;
+        long inShard = FaultLoop.CALLS_PER_FAULT / placement.shards() + (long) threads;
+        for (Map.Entry<Integer, Long> slot : after.bySlot().entrySet()) {
+            long calls = slot.getValue() - before.bySlot().getOrDefault(slot.getKey(), 0L);
+            inAll -= calls;
+            if (placement.surelyHolds(shard, slot.getKey(), before.atNanos(), after.atNanos())) {
+                inShard -= calls;
+            }
+        }
+        return Math.max(0, inAll) + Math.max(0, inShard);
+    }
+}
