@@ -157,10 +157,21 @@ public final class DrillTotals {
         for (String promise : promises) {
             row(
                     capitalised(promise),
-                    subjects,
-                    subject -> subject.required(broken).path(promise).asLong(0));
+                    subjects.values().stream()
+                            .map(results -> violations(results, broken, promise))
+                            .toList());
         }
         return subjects;
+    }
+
+    private static String violations(List<JsonNode> results, String broken, String promise) {
+        long count = results.stream()
+                .mapToLong(result -> result.required(broken).path(promise).asLong(0))
+                .sum();
+        boolean neverJudged = results.stream()
+                .allMatch(result -> result.path("judged").isObject()
+                        && result.path("judged").path(promise).asLong(0) == 0);
+        return count == 0 && neverJudged ? "not judged" : number(count);
     }
 
     private void copies() {

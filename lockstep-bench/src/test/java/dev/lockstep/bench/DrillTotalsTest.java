@@ -43,6 +43,13 @@ class DrillTotalsTest {
         assertThat(totals(drill(1, "VALID", 0) + later)).contains("| Confirmed write lost | 7 |");
     }
 
+    @Test
+    void aPromiseThatNoDrillJudgedDoesNotCountAsKept() {
+        String unjudged = drill(1, "VALID", 0).replace("\"calls\"", "\"judged\": {}, \"calls\"");
+
+        assertThat(totals(unjudged)).contains("| Own write not read | not judged |");
+    }
+
     private static String databaseDrill(long backMillis) {
         return """
                 {"verdict": "VALID", "failovers": 1, "servers": ["Redis 7.0.15"], "podFaults": [{"kind": "stop-pod"}],

@@ -32,6 +32,9 @@ public final class DrillPicture {
     private static final double LANES = 2 * LANE + GAP;
     private static final double CLIENT = 94;
 
+    /** A longer name of a client takes two lines. */
+    private static final int MAX_NAME_LENGTH = 14;
+
     /** The shortest gap that is drawn, in buckets. A shorter time without a call means nothing. */
     private static final int SHORTEST_GAP = 2;
 
@@ -139,7 +142,7 @@ public final class DrillPicture {
                 MARGIN, verdict, Headline.of(result).substring(verdict.length()));
         svg.add(
                 "<text class=\"wide\" x=\"%.0f\" y=\"59\">%s</text>",
-                MARGIN, "Both clients at once, on the same servers. A stale read misses the client's own write.");
+                MARGIN, "All clients at once, on the same servers. A stale read misses the client's own write.");
     }
 
     /** Draws a line from below the fault's name through the rows of every client. */
@@ -177,7 +180,12 @@ public final class DrillPicture {
 
     private void client(ClientResult client, double y) {
         Throughput calls = client.throughput();
-        svg.add("<text class=\"name\" x=\"%.0f\" y=\"%.1f\">%s</text>", MARGIN, y + 14, client.name());
+        String[] lines = client.name().split(" ", client.name().length() > MAX_NAME_LENGTH ? 2 : 1);
+        for (int i = 0; i < lines.length; i++) {
+            svg.add(
+                    "<text class=\"name\" x=\"%.0f\" y=\"%.1f\">%s</text>",
+                    MARGIN, y + 14 + i * (LANE + GAP), lines[i]);
+        }
         lane("write", "writes", y, calls, calls.writes());
         lane("read", "reads", y + LANE + GAP, calls, calls.reads());
         // One line for each read, or for all in the same place.

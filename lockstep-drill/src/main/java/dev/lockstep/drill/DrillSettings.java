@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param load the load on each client
  * @param serverBin the redis-server or valkey-server to run; null for the bundled one
  * @param endpoint the model of the address with {@link Topology#ENDPOINT}, and null with any other topology
+ * @param isDemo whether the drill is the {@link #demo}
  */
 public record DrillSettings(
         Topology topology,
@@ -31,7 +32,11 @@ public record DrillSettings(
         Set<FaultKind> faults,
         Load load,
         @Nullable Path serverBin,
-        @Nullable DrillEndpoint endpoint) {
+        @Nullable DrillEndpoint endpoint,
+        boolean isDemo) {
+
+    /** Light enough for three clients on a small machine. */
+    private static final Load DEMO_LOAD = new Load(8, 400, Duration.ofSeconds(5));
 
     /** Never add to these: that would change the schedule of every seed. */
     private static final Set<FaultKind> USUAL_FAULTS = Set.of(
@@ -128,7 +133,23 @@ public record DrillSettings(
         require(
                 (endpoint != null) == (topology == Topology.ENDPOINT),
                 "a model of an endpoint goes with the topology endpoint, and with no other; got " + topology.id());
+        require(
+                !isDemo || (isStory && topology == Topology.SENTINEL),
+                "the demo has a fixed schedule and the topology sentinel; use DrillSettings.demo()");
         faults = EnumSet.copyOf(faults);
+    }
+
+    /** For any drill but the demo. */
+    public DrillSettings(
+            Topology topology,
+            long seed,
+            boolean isStory,
+            Duration duration,
+            Set<FaultKind> faults,
+            Load load,
+            @Nullable Path serverBin,
+            @Nullable DrillEndpoint endpoint) {
+        this(topology, seed, isStory, duration, faults, load, serverBin, endpoint, false);
     }
 
     /** With the {@link DrillEndpoint#USUAL usual} model, if the topology has an endpoint. */
@@ -160,6 +181,16 @@ public record DrillSettings(
         return new DrillSettings(topology, 1, true, length, usualFaults(topology), Load.USUAL, null);
     }
 
+    /**
+     * A short comparison with Sentinel: each replica lags for a while, and then the primary is killed. Lockstep, Lettuce's
+     * {@code MasterReplica} and its ordinary connection make the same calls, without durable writes or near caches.
+     */
+    public static DrillSettings demo() {
+        Topology topology = Topology.SENTINEL;
+        return new DrillSettings(
+                topology, 1, true, Schedule.demo().length(), usualFaults(topology), DEMO_LOAD, null, null, true);
+    }
+
     /** A minute of the usual faults, drawn from a seed. */
     public static DrillSettings random(Topology topology, long seed) {
         return new DrillSettings(topology, seed, false, Duration.ofMinutes(1), usualFaults(topology), Load.USUAL, null);
@@ -176,32 +207,32 @@ public record DrillSettings(
 
     /** The same with another seed. */
     public DrillSettings withSeed(long other) {
-        return new DrillSettings(topology, other, isStory, duration, faults, load, serverBin, endpoint);
+        return new DrillSettings(topology, other, isStory, duration, faults, load, serverBin, endpoint, isDemo);
     }
 
     /** The same for a longer or shorter time. */
     public DrillSettings withDuration(Duration other) {
-        return new DrillSettings(topology, seed, isStory, other, faults, load, serverBin, endpoint);
+        return new DrillSettings(topology, seed, isStory, other, faults, load, serverBin, endpoint, isDemo);
     }
 
     /** The same with other faults to draw from. */
     public DrillSettings withFaults(Set<FaultKind> others) {
-        return new DrillSettings(topology, seed, isStory, duration, others, load, serverBin, endpoint);
+        return new DrillSettings(topology, seed, isStory, duration, others, load, serverBin, endpoint, isDemo);
     }
 
     /** The same with more or less load. */
     public DrillSettings withLoad(Load other) {
-        return new DrillSettings(topology, seed, isStory, duration, faults, other, serverBin, endpoint);
+        return new DrillSettings(topology, seed, isStory, duration, faults, other, serverBin, endpoint, isDemo);
     }
 
     /** The same on other servers; null for the bundled ones. */
     public DrillSettings withServerBin(@Nullable Path other) {
-        return new DrillSettings(topology, seed, isStory, duration, faults, load, other, endpoint);
+        return new DrillSettings(topology, seed, isStory, duration, faults, load, other, endpoint, isDemo);
     }
 
     /** The same behind another model of an endpoint. */
     public DrillSettings withEndpoint(DrillEndpoint other) {
-        return new DrillSettings(topology, seed, isStory, duration, faults, load, serverBin, other);
+        return new DrillSettings(topology, seed, isStory, duration, faults, load, serverBin, other, isDemo);
     }
 
     static void require(boolean holds, String refusal) {
@@ -221,9 +252,13 @@ public record DrillSettings(
                     .option("--duration", duration)
                     .option("--faults", Ids.list(faults), Ids.list(usualFaults(topology)));
         }
-        return command.option("--threads", load.threads(), Load.USUAL.threads())
-                .option("--rate", load.rate(), Load.USUAL.rate())
-                .option("--timeout", load.timeout(), Load.USUAL.timeout())
+        if (isDemo) {
+            command.flag("--demo");
+        }
+        Load usual = isDemo ? DEMO_LOAD : Load.USUAL;
+        return command.option("--threads", load.threads(), usual.threads())
+                .option("--rate", load.rate(), usual.rate())
+                .option("--timeout", load.timeout(), usual.timeout())
                 .option("--server-bin", serverBin)
                 .toString();
     }

@@ -32,7 +32,8 @@ public record Figures(
         long unconfirmed) {
 
     /**
-     * Times of successful calls. The time in which a fault froze the application does not count.
+     * Times of successful calls. The time in which a fault froze the application does not count. For a client, the median and p99
+     * leave out durable writes and reads of a near cache, which a control does not have.
      *
      * @param longest the longest call, failed ones included
      * @param stall the longest time in which no call of any thread succeeded

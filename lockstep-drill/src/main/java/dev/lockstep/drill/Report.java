@@ -17,8 +17,9 @@ public final class Report {
             "VALID: every promise was kept and the drill saw enough to say so. INVALID: a promise was "
                     + "broken, evidence below. UNKNOWN: nothing broken was seen, but a fault met fewer than 200 "
                     + "calls, or something else was not seen. Lost writes count for the verdict only where durable "
-                    + "writes promise otherwise; none are used here. The control never made these promises: its "
-                    + "column shows what the same application meets without them.";
+                    + "writes promise otherwise. A control never made these promises: its "
+                    + "column shows what the same application meets without them. A dash means that there was nothing to "
+                    + "check, as for a feature that the client does not use.";
 
     private static final String REPEAT =
             "The seed decides the schedule of faults and every call of the workload. Servers and threads "
@@ -67,10 +68,10 @@ public final class Report {
         DrillEndpoint endpoint = result.settings().endpoint();
         return result.servers().get(0) + " · " + result.settings().topology().id()
                 + (endpoint == null ? "" : ", a model of " + endpoint.id()) + " · "
-                + (result.settings().isStory() ? "the default schedule" : "random schedule")
+                + (result.settings().isStory() ? "fixed schedule" : "random schedule")
                 + ", seed " + result.settings().seed() + " · " + Words.seconds(result.lengthNanos()) + " of load · "
                 + load.threads() + " threads and " + Words.number(load.rate())
-                + " calls/s per client, both at once on the same servers · calls time out after "
+                + " calls/s per client, all at once on the same servers · calls time out after "
                 + Words.duration(load.timeout());
     }
 

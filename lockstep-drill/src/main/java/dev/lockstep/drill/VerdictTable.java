@@ -27,8 +27,11 @@ public final class VerdictTable {
         return ClientTable.of(result).rows();
     }
 
-    /** The table and the reasons of each verdict as text of a fixed width. */
+    /** The table and the reasons of each verdict as text of a fixed width. For a demo that is VALID, only a summary. */
     public static String text(DrillResult result) {
+        if (result.settings().isDemo() && result.verdict().kind() == Verdict.Kind.VALID) {
+            return ClientTable.demoSummary(result);
+        }
         StringBuilder text = new StringBuilder(ClientTable.of(result).text());
         for (ClientResult client : result.clients()) {
             List<String> notes = new ArrayList<>(client.verdict().reasons());

@@ -84,4 +84,18 @@ class DrillIT {
         assertThat(ClientTable.count(result.clients().get(1), Anomaly.LOSS_NOT_REPORTED))
                 .isPositive();
     }
+
+    @Tag("full")
+    @Test
+    void theDemoShowsStaleReadsOfLettuceAndNoneOfLockstep() throws Exception {
+        DrillResult result = new Drill(DrillSettings.demo()).run();
+
+        assertThat(result.verdict().kind()).as(VerdictTable.text(result)).isEqualTo(Verdict.Kind.VALID);
+        assertThat(ClientTable.count(result.clients().get(1), Anomaly.OWN_WRITE_NOT_READ))
+                .isPositive();
+        assertThat(result.clients())
+                .hasSize(3)
+                .allMatch(client -> client.figures().unconfirmed() == -1);
+        assertThat(VerdictTable.text(result)).hasLineCount(10).contains("Lettuce MasterReplica got an older value");
+    }
 }

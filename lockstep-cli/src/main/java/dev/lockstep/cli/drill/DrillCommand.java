@@ -31,7 +31,7 @@ import picocli.CommandLine.Option;
         name = "drill",
         description = {
             "Starts servers, kills some of them under load, and checks whether Lockstep kept its"
-                    + " promises. Plain Lettuce runs on the same servers as a control.",
+                    + " promises. Plain Lettuce runs on the same servers as a control; with Sentinel, that is its MasterReplica.",
             "",
             "Without --seed, --duration or --faults the faults are always the same: a replica dies and returns, another one"
                     + " joins, in a cluster slots move, and the primary is killed. With one of these options the faults"
@@ -53,6 +53,7 @@ import picocli.CommandLine.Option;
             "Exit code 3: INVALID, with evidence in the report.",
             "Exit code 1: UNKNOWN.",
             "",
+            "  ${ROOT-COMMAND-NAME} drill --demo",
             "  ${ROOT-COMMAND-NAME} drill",
             "  ${ROOT-COMMAND-NAME} drill --topology cluster",
             "  ${ROOT-COMMAND-NAME} drill --topology endpoint --endpoint azure",

@@ -49,6 +49,7 @@ record DrillFacts(
      * @param unconfirmed durable writes that were executed, but that too few replicas confirmed in time; -1 if the client makes no
      *     durable writes
      * @param notJudged the promises that the client did not make at this endpoint, each with its reason
+     * @param judged for each key of {@code violations}, how many calls or values were checked
      */
     record ClientFacts(
             String name,
@@ -67,7 +68,8 @@ record DrillFacts(
             TimeFacts reads,
             long callsFailed,
             long unconfirmed,
-            Map<Promise, String> notJudged) {}
+            Map<Promise, String> notJudged,
+            Map<String, Long> judged) {}
 
     /** How long successful calls took, and the longest time in which none succeeded. */
     record TimeFacts(long medianMicros, long p99Micros, long longestMillis, long stallMillis) {}
@@ -106,6 +108,8 @@ record DrillFacts(
         client.findings()
                 .forEach(finding -> violations.put(
                         key(finding.anomaly()), finding.violations().size()));
+        Map<String, Long> judged = new LinkedHashMap<>();
+        client.findings().forEach(finding -> judged.put(key(finding.anomaly()), finding.judged()));
         Figures figures = client.figures();
         return new ClientFacts(
                 client.name(),
@@ -124,7 +128,8 @@ record DrillFacts(
                 times(figures.reads()),
                 figures.callsFailed(),
                 figures.unconfirmed(),
-                client.notJudged());
+                client.notJudged(),
+                judged);
     }
 
     private static TimeFacts times(Figures.Times times) {

@@ -46,6 +46,13 @@ final class DrillOptions {
     private String workload = Workload.CLIENT.id();
 
     @Option(
+            names = "--demo",
+            description =
+                    "Compare Lockstep with Lettuce for half a minute, while replicas lag and the primary is killed.",
+            order = 0)
+    private boolean demo;
+
+    @Option(
             names = "--topology",
             paramLabel = "KIND",
             description =
@@ -218,6 +225,7 @@ final class DrillOptions {
     /** Throws an IllegalArgumentException for a value that is out of its range, or that has no meaning for caches. */
     DatabaseDrillSettings databaseSettings() {
         refuseSyncOptions();
+        refuse("--demo", demo ? true : null, "leave it out");
         String advice = "the load is fixed, and the report says what it is";
         refuse("--endpoint", endpoint, "leave it out");
         refuse("--rate", rate, advice);
@@ -287,6 +295,7 @@ final class DrillOptions {
     /** Throws an IllegalArgumentException for a value that is out of its range, or that has no meaning for a copy. */
     CopyDrillSettings copySettings() {
         refuseDatabaseOptions();
+        refuse("--demo", demo ? true : null, "leave it out");
         refuse("--topology", topology, "use --source and --target");
         refuse("--endpoint", endpoint, "leave it out");
         refuse("--threads", threads, "one thread writes");
@@ -323,6 +332,13 @@ final class DrillOptions {
         boolean story = !isCampaign && seed == null && duration == null && faults == null;
         DrillSettings settings =
                 story ? DrillSettings.story(kind) : DrillSettings.random(kind, seed == null ? 1 : seed);
+        if (demo) {
+            if (!story || kind != DrillSettings.Topology.SENTINEL) {
+                throw new IllegalArgumentException(
+                        "--demo has fixed servers and faults; leave out --topology, --seed, --duration, --faults and --campaign");
+            }
+            settings = DrillSettings.demo();
+        }
         if (endpoint != null) {
             if (kind != DrillSettings.Topology.ENDPOINT) {
                 throw new IllegalArgumentException("--endpoint needs --topology endpoint");

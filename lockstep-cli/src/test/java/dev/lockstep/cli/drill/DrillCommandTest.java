@@ -37,6 +37,8 @@ class DrillCommandTest {
     void theCommandThatAReportNamesRunsTheSameDrill() {
         for (String line : List.of(
                 "",
+                " --demo",
+                " --demo --rate 2000",
                 " --topology cluster",
                 " --topology endpoint",
                 " --topology endpoint --endpoint service --seed 7 --duration 20s --faults kill-primary --rate 500",
@@ -87,5 +89,14 @@ class DrillCommandTest {
     @Test
     void whateverIsDrawnHasASeed() {
         assertThat(command("--duration 2m")).isEqualTo("lockstep drill --seed 1 --duration 120s");
+    }
+
+    @Test
+    void theDemoRefusesOtherServersAndFaults() {
+        for (String other : List.of("--seed 1", "--topology cluster", "--workload sync", "--workload database")) {
+            assertThatIllegalArgumentException()
+                    .isThrownBy(() -> command("--demo " + other))
+                    .withMessageStartingWith("--demo ");
+        }
     }
 }

@@ -7,6 +7,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** One thread of a workload: makes the calls at its pace and records their outcomes. */
@@ -19,7 +20,7 @@ final class ActorLoop implements Runnable {
     }
 
     private final Actor actor;
-    private final Workload workload;
+    private final Supplier<Workload.Next> workload;
     private final Subject subject;
     private final Tally tally;
     private final LongSupplier clock;
@@ -30,7 +31,13 @@ final class ActorLoop implements Runnable {
     @Nullable
     private volatile Throwable failure;
 
-    ActorLoop(Actor actor, Workload workload, Subject subject, Tally tally, LongSupplier clock, long periodNanos) {
+    ActorLoop(
+            Actor actor,
+            Supplier<Workload.Next> workload,
+            Subject subject,
+            Tally tally,
+            LongSupplier clock,
+            long periodNanos) {
         this.actor = actor;
         this.workload = workload;
         this.subject = subject;
@@ -61,7 +68,7 @@ final class ActorLoop implements Runnable {
             }
             // A thread that was held up skips the calls that it missed.
             due = Math.max(due + periodNanos, now);
-            session = call(session, workload.next());
+            session = call(session, workload.get());
         }
     }
 
@@ -74,6 +81,7 @@ final class ActorLoop implements Runnable {
         try {
             if (next.handOver()) {
                 session = session.handOver();
+                invoked = clock.getAsLong(); // a control has no token to wait for
             }
             isSent = true;
             value = send(session, next);

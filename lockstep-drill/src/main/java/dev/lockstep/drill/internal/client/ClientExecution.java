@@ -45,7 +45,7 @@ public final class ClientExecution implements AutoCloseable {
 
     /** Drills Lockstep, and plain Lettuce as control. */
     public static DrillResult run(DrillSettings settings, DrillListener listener) throws InterruptedException {
-        return run(settings, Clients.USUAL, listener);
+        return run(settings, settings.isDemo() ? Clients.DEMO : Clients.USUAL, listener);
     }
 
     static DrillResult run(DrillSettings settings, List<Subject.Connector> clients, DrillListener listener)
@@ -69,7 +69,13 @@ public final class ClientExecution implements AutoCloseable {
             }
         }
         Subject.Context context = new Subject.Context(
-                uris, endpoint, settings.load().timeout(), servers::now, observed::isPrimary, observed::shardNamed);
+                uris,
+                endpoint,
+                settings.load().timeout(),
+                servers::now,
+                observed::isPrimary,
+                observed::shardNamed,
+                settings.isDemo());
         try (Clients application = new Clients(clients, context, settings.load(), settings.seed())) {
             return play(application, null);
         }

@@ -19,6 +19,10 @@ import org.jspecify.annotations.Nullable;
 /** Turns a history into a verdict. A pure function. */
 final class ClientJudge {
 
+    /** A client that makes only basic calls is not charged with these. */
+    private static final Set<Anomaly> OF_OPTIONAL_FEATURES =
+            Set.of(Anomaly.STALENESS_EXCEEDED, Anomaly.NEAR_CACHE_TOO_OLD, Anomaly.CONFIRMED_WRITE_LOST);
+
     private ClientJudge() {}
 
     /**
@@ -46,6 +50,7 @@ final class ClientJudge {
                 .flatMap(checker -> checker.check(history).stream())
                 .filter(finding ->
                         !isAllowed(finding.anomaly(), history.reports().unkept().keySet()))
+                .map(finding -> applies(finding, history) ? finding : new Finding(finding.anomaly(), 0, List.of()))
                 .sorted(Comparator.comparing(Finding::anomaly))
                 .toList();
         Figures figures = Measurement.figures(history, conditions.lengthNanos(), readsByReplica);
@@ -59,6 +64,10 @@ final class ClientJudge {
                 history.reports().unkept());
     }
 
+    private static boolean applies(Finding finding, ClientHistory history) {
+        return !history.reports().basicCallsOnly() || !OF_OPTIONAL_FEATURES.contains(finding.anomaly());
+    }
+
     private static Verdict verdict(
             ClientHistory history, List<Finding> findings, Conditions conditions, long readsByReplica) {
         List<String> broken = new ArrayList<>();
@@ -67,7 +76,7 @@ final class ClientJudge {
             int count = finding.violations().size();
             if (count > 0) {
                 broken.add(finding.anomaly().title() + ": " + count + " of " + finding.judged() + " judged");
-            } else if (finding.judged() == 0) {
+            } else if (finding.judged() == 0 && applies(finding, history)) {
                 doubts.add("No call could show whether this happens: "
                         + finding.anomaly().title());
             }

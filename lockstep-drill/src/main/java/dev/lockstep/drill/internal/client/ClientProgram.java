@@ -34,7 +34,8 @@ final class ClientProgram implements PodMain.Program<CallCount> {
                 setup.timeout(),
                 () -> System.nanoTime() - origin,
                 port -> Objects.requireNonNull(roles).primaryPorts().contains(port),
-                name -> Objects.requireNonNull(roles).shardNamed(name));
+                name -> Objects.requireNonNull(roles).shardNamed(name),
+                false);
         DrillSettings.Load load = new DrillSettings.Load(setup.threads(), setup.rate(), setup.timeout());
         clients = new Clients(Clients.USUAL, context, load, setup.seed());
         return clients().keys();

@@ -13,19 +13,31 @@ import java.util.Map;
  * @param emptied its reports that a shard may have lost even what all its replicas held
  * @param unconfirmed whether it reports durable writes that too few replicas hold
  * @param unkept the promises that it declined at its start, each with its reason
+ * @param basicCallsOnly whether it used no staleness bound, near cache or durable write, whatever the workload asked for
  */
 record ClientReports(
         List<ReportedRollback> sessions,
         Map<String, Long> lost,
         List<Emptied> emptied,
         boolean unconfirmed,
-        Map<Promise, String> unkept)
+        Map<Promise, String> unkept,
+        boolean basicCallsOnly)
         implements Serializable {
 
     /** Of a client that reports nothing. */
     static final ClientReports NONE = new ClientReports(List.of(), Map.of(), List.of(), false, Map.of());
 
     record Emptied(long at, int shard) implements Serializable {}
+
+    /** Of a client that uses all features. */
+    ClientReports(
+            List<ReportedRollback> sessions,
+            Map<String, Long> lost,
+            List<Emptied> emptied,
+            boolean unconfirmed,
+            Map<Promise, String> unkept) {
+        this(sessions, lost, emptied, unconfirmed, unkept, false);
+    }
 
     ClientReports {
         sessions = List.copyOf(sessions);

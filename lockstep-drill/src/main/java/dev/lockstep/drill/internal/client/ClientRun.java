@@ -18,15 +18,21 @@ final class ClientRun implements AutoCloseable {
     private final List<ActorLoop> workers = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
 
-    ClientRun(Subject subject, DrillSettings.Load load, long seed, LongSupplier clock) {
+    ClientRun(Subject subject, DrillSettings.Load load, long seed, Subject.Context context) {
         this.subject = subject;
-        this.clock = clock;
+        this.clock = context.clock();
         Crew crew = Crew.of(load.threads(), seed);
         this.keyspace = new WorkloadKeys(subject.name(), crew.writers());
         long period = 1_000_000_000L * load.threads() / load.rate();
         for (Actor actor : crew.actors()) {
             Workload workload = new Workload(actor, crew, keyspace, seed);
-            ActorLoop worker = new ActorLoop(actor, workload, subject, tally, clock, period);
+            ActorLoop worker = new ActorLoop(
+                    actor,
+                    context.basicCallsOnly() ? workload::nextBasic : workload::next,
+                    subject,
+                    tally,
+                    clock,
+                    period);
             workers.add(worker);
             threads.add(Daemons.create("drill-" + subject.name() + "-" + actor.thread(), worker));
         }

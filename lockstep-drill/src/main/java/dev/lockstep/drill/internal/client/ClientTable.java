@@ -30,9 +30,7 @@ public final class ClientTable {
             table.finding(
                     anomaly.title(),
                     anomaly.meaning(),
-                    client -> ClientJudge.isAllowed(anomaly, client.notJudged().keySet())
-                            ? ResultTable.NOT_JUDGED
-                            : Words.number(count(client, anomaly)),
+                    client -> cell(client, anomaly),
                     client -> count(client, anomaly) > 0);
         }
         table.figure("acknowledged INCR and RPUSH lost", client -> lost(client.figures()));
@@ -55,6 +53,42 @@ public final class ClientTable {
         table.figure("reads served by a replica", client -> replicaReads(client.figures()));
         table.count("rollbacks reported", client -> client.figures().told());
         return table;
+    }
+
+    /** A dash if there was nothing to check, as for a feature that the client does not use. */
+    private static String cell(ClientResult client, Anomaly anomaly) {
+        if (ClientJudge.isAllowed(anomaly, client.notJudged().keySet())) {
+            return ResultTable.NOT_JUDGED;
+        }
+        boolean checked = client.findings().stream()
+                .anyMatch(finding -> finding.anomaly() == anomaly
+                        && (finding.judged() > 0 || !finding.violations().isEmpty()));
+        return checked ? Words.number(count(client, anomaly)) : "-";
+    }
+
+    /** The end of a valid demo: a few rows, and one sentence. */
+    public static String demoSummary(DrillResult result) {
+        ResultTable<ClientResult> table = new ResultTable<>(result.clients(), ClientResult::name);
+        table.count("calls", client -> client.figures().calls());
+        table.figure("reads from a replica", client -> replicaReads(client.figures()));
+        table.count("stale reads", client -> count(client, Anomaly.OWN_WRITE_NOT_READ));
+        table.figure(
+                "longest write outage",
+                client -> Words.millis(client.figures().writes().stall()));
+        table.count("failed calls", client -> client.figures().callsFailed());
+        table.figure("median read / write", client -> medians(client.figures()));
+        ClientResult control = result.clients().get(1);
+        return table.text() + "\nWhile replicas lagged, Lockstep always read what it had just written,\nbut "
+                + control.name() + " got an older value "
+                + Words.count(count(control, Anomaly.OWN_WRITE_NOT_READ), "time") + ".\n";
+    }
+
+    private static String medians(Figures figures) {
+        return String.format(
+                Locale.ROOT,
+                "%.1f / %.1f ms",
+                figures.reads().median() / 1e6,
+                figures.writes().median() / 1e6);
     }
 
     /** One sentence for each promise that the client did not make, and one for what was judged instead of a report of losses. */

@@ -11,6 +11,10 @@ final class Clients implements ClientApplication {
     /** Lockstep, and plain Lettuce as control. */
     static final List<Subject.Connector> USUAL = List.of(LockstepSubject::new, LettuceSubject::new);
 
+    /** Lockstep, and both ways in which Lettuce connects through Sentinel. */
+    static final List<Subject.Connector> DEMO =
+            List.of(LockstepSubject::new, LettuceSubject::masterReplica, LettuceSubject::primaryOnly);
+
     private final List<ClientRun> runs = new ArrayList<>();
     private final Duration timeout;
 
@@ -20,7 +24,7 @@ final class Clients implements ClientApplication {
             // The control connects first. The first client loads Lettuce's classes, which could exceed Lockstep's
             // timeout.
             for (int i = clients.size() - 1; i >= 0; i--) {
-                runs.add(0, new ClientRun(clients.get(i).connect(context), load, seed, context.clock()));
+                runs.add(0, new ClientRun(clients.get(i).connect(context), load, seed, context));
             }
         } catch (RuntimeException e) {
             close();

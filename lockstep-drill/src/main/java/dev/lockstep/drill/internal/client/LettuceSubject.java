@@ -2,6 +2,7 @@ package dev.lockstep.drill.internal.client;
 
 import dev.lockstep.drill.DrillEndpoint;
 import dev.lockstep.drill.internal.faults.LettuceConnections;
+import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.internal.ErrorReplies;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisCommandTimeoutException;
@@ -11,6 +12,7 @@ import io.lettuce.core.protocol.CommandType;
 import io.lettuce.core.resource.ClientResources;
 import java.net.InetSocketAddress;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
@@ -19,31 +21,53 @@ import org.jspecify.annotations.Nullable;
  * replicas, shared by all threads. Behind a single address, one connection does both. It has no sessions and makes none of the promises that are checked.
  */
 final class LettuceSubject implements Subject {
+    private final String name;
     private final LettuceConnections connections;
     private final LongAdder replicaReads = new LongAdder();
-    private final boolean behindAddress;
+    private final boolean countsReplicaReads;
+    private final boolean primaryOnly;
 
     LettuceSubject(Context context) {
-        CommandLatencyRecorder countsReplicaReads = (local, remote, command, firstResponse, completion) -> {
-            if (command == CommandType.GET
+        this(context, "Plain Lettuce", false);
+    }
+
+    /** The usual control with Sentinel, under a name that tells it from {@link #primaryOnly}. */
+    static LettuceSubject masterReplica(Context context) {
+        return new LettuceSubject(context, "Lettuce MasterReplica", false);
+    }
+
+    /** The ordinary connection through Sentinel. */
+    static LettuceSubject primaryOnly(Context context) {
+        return new LettuceSubject(context, "Lettuce (primary only)", true);
+    }
+
+    private LettuceSubject(Context context, String name, boolean primaryOnly) {
+        this.name = name;
+        this.primaryOnly = primaryOnly;
+        CommandLatencyRecorder recorder = (local, remote, command, firstResponse, completion) -> {
+            if (!primaryOnly
+                    && command == CommandType.GET
                     && remote instanceof InetSocketAddress address
                     && !context.primaryPort().test(address.getPort())) {
                 replicaReads.increment();
             }
         };
-        ClientResources resources = ClientResources.builder()
-                .commandLatencyRecorder(countsReplicaReads)
-                .build();
+        ClientResources resources =
+                ClientResources.builder().commandLatencyRecorder(recorder).build();
         DrillEndpoint endpoint = context.endpoint();
-        this.behindAddress = endpoint != null;
-        this.connections = endpoint == null
-                ? LettuceConnections.open(context.uri(), context.timeout(), resources)
-                : LettuceConnections.behind(endpoint, context.uris(), context.timeout(), resources);
+        this.countsReplicaReads = endpoint == null; // an address does not tell which node is behind it
+        if (endpoint != null) {
+            this.connections = LettuceConnections.behind(endpoint, context.uris(), context.timeout(), resources);
+        } else if (primaryOnly) {
+            this.connections = LettuceConnections.primaryOnly(context.uri(), context.timeout(), resources);
+        } else {
+            this.connections = LettuceConnections.open(context.uri(), context.timeout(), resources);
+        }
     }
 
     @Override
     public String name() {
-        return "Plain Lettuce";
+        return name;
     }
 
     @Override
@@ -103,12 +127,14 @@ final class LettuceSubject implements Subject {
 
     @Override
     public ClientReports reports() {
-        return ClientReports.NONE;
+        Map<Promise, String> unkept =
+                primaryOnly ? Map.of(Promise.REPLICA_READS, "it connects only to the primary") : Map.of();
+        return new ClientReports(List.of(), Map.of(), List.of(), false, unkept, true);
     }
 
     @Override
     public long readsByReplica() {
-        return behindAddress ? -1 : replicaReads.sum(); // a port does not tell which node is behind it
+        return countsReplicaReads ? replicaReads.sum() : -1;
     }
 
     @Override

@@ -92,8 +92,12 @@ final class LockstepSubject implements Subject {
 
     @Override
     public List<String> settings() {
+        String timeout = "timeout " + Words.duration(context.timeout());
+        if (context.basicCallsOnly()) {
+            return List.of(timeout);
+        }
         return List.of(
-                "timeout " + Words.duration(context.timeout()),
+                timeout,
                 "onRollback FAIL in every fourth session, REPORT in the others",
                 "every 200th call hands its session over as text",
                 asksForReplicas()
@@ -104,7 +108,7 @@ final class LockstepSubject implements Subject {
 
     @Override
     public Session session(Actor actor) {
-        if (actor.boundNanos() > 0) {
+        if (actor.boundNanos() > 0 && !context.basicCallsOnly()) {
             Consistency bounded = Consistency.boundedStaleness(Duration.ofNanos(actor.boundNanos()));
             View<String, String> view = cache.session().reading(bounded);
             return views(view, view, view, NearCache.over(view, NEAR), null);
@@ -184,7 +188,7 @@ final class LockstepSubject implements Subject {
 
     /** An actor's own session, which it may hand over to a new session through its token. */
     private Session own(Actor actor, dev.lockstep.client.Session session) {
-        OnRollback choice = actor.thread() % 4 == 3 ? OnRollback.FAIL : OnRollback.REPORT;
+        OnRollback choice = actor.thread() % 4 == 3 && !context.basicCallsOnly() ? OnRollback.FAIL : OnRollback.REPORT;
         View<String, String> view = session.session().onRollback(choice);
         NearCache<String, String> near = NearCache.over(view, NEAR);
         Supplier<Session> successor = () -> {
@@ -221,12 +225,12 @@ final class LockstepSubject implements Subject {
 
     /** Whether the client can make durable writes, and reports when too few replicas hold one. */
     private boolean asksForReplicas() {
-        return !unkept.containsKey(Promise.DURABLE_WRITES);
+        return !context.basicCallsOnly() && !unkept.containsKey(Promise.DURABLE_WRITES);
     }
 
     @Override
     public ClientReports reports() {
-        return new ClientReports(rollbackLog.all(), lost, emptied, asksForReplicas(), unkept);
+        return new ClientReports(rollbackLog.all(), lost, emptied, asksForReplicas(), unkept, context.basicCallsOnly());
     }
 
     @Override

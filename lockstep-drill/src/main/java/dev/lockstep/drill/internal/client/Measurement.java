@@ -64,7 +64,7 @@ final class Measurement {
         ToLongFunction<RecordedCall> nanos = call -> pauses.ranBetween(call.invoked(), call.returned());
         long longest = calls.stream().mapToLong(nanos).max().orElse(0);
         long[] took = calls.stream()
-                .filter(RecordedCall::ok)
+                .filter(call -> call.ok() && call.op().isComparable())
                 .mapToLong(nanos)
                 .sorted()
                 .toArray();

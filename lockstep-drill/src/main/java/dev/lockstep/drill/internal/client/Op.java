@@ -29,6 +29,11 @@ enum Op {
         return this == APPEND || this == APPEND_DURABLE || this == APPEND_TO_ONE;
     }
 
+    /** Whether all clients do the same work for it. A control neither waits for replicas nor has a near cache. */
+    boolean isComparable() {
+        return this != APPEND_DURABLE && this != APPEND_TO_ONE && this != READ_NEAR && this != READ_NEAR_BOUNDED;
+    }
+
     boolean isRead() {
         return this == READ_PRIMARY || this == READ_REPLICA || this == READ_SESSION || this == READ_NEAR || isBounded();
     }

@@ -19,6 +19,7 @@ interface Subject extends AutoCloseable {
      * @param primaryPort whether a port is that of a primary now: for counting which reads a replica answered, never for
      *     routing
      * @param shardNumber maps the client's name of a shard to its number: for the history, never for routing
+     * @param basicCallsOnly whether the workload leaves out durable writes, near caches, bounded reads and tokens
      */
     record Context(
             List<String> uris,
@@ -26,7 +27,8 @@ interface Subject extends AutoCloseable {
             Duration timeout,
             LongSupplier clock,
             IntPredicate primaryPort,
-            ToIntFunction<String> shardNumber) {
+            ToIntFunction<String> shardNumber,
+            boolean basicCallsOnly) {
 
         String uri() {
             return uris.get(0);

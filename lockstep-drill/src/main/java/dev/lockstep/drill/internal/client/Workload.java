@@ -52,6 +52,17 @@ final class Workload {
         return read(how, register());
     }
 
+    /** As {@link #next}, with an ordinary call in place of each that needs a feature of Lockstep. */
+    Next nextBasic() {
+        Next next = next();
+        Op op = switch (next.op()) {
+            case APPEND_DURABLE, APPEND_TO_ONE -> Op.APPEND;
+            case READ_NEAR, READ_BOUNDED, READ_NEAR_BOUNDED -> Op.READ_SESSION;
+            default -> next.op();
+        };
+        return new Next(op, next.key(), next.value(), false);
+    }
+
     private Next read(Op how, Key key) {
         return new Next(how, key, 0, random.nextInt(200) == 0);
     }

@@ -99,7 +99,10 @@ public final class FaultLoop {
             }
             FaultWindow soFar = window(fault, now);
             fault.needsMoreCalls = observers.stream().anyMatch(observer -> observer.needsMoreCalls(soFar));
-            if (fault.healed >= 0 && now > fault.healed + PATIENCE_NANOS && !poller.isWhole()) {
+            if (fault.healed >= 0
+                    && now > fault.healed + PATIENCE_NANOS
+                    && !fault.needsMoreCalls
+                    && !poller.isWhole()) {
                 giveUp("The deployment was not whole again " + Words.at(now - fault.healed) + " after \"" + text(fault)
                         + "\" was healed: " + poller.trouble());
             }

@@ -86,13 +86,37 @@ public record LettuceConnections(
         }
     }
 
-    private static LettuceConnections sentinel(String address, Duration timeout, ClientResources resources) {
+    /** As {@link #open}, with Lettuce's ordinary connection to the primary that the Sentinels name. It reads from no replica. */
+    public static LettuceConnections primaryOnly(String address, Duration timeout, ClientResources resources) {
         RedisURI uri = RedisURI.create(address);
         uri.setTimeout(timeout);
+        RedisClient client = client(timeout, resources);
+        try {
+            RedisCommands<String, String> primary =
+                    connected(() -> client.connect(uri)).sync();
+            return new LettuceConnections(
+                    primary,
+                    primary,
+                    settings(timeout, "RedisClient.connect, one connection"),
+                    () -> shutdown(client, resources));
+        } catch (RuntimeException e) {
+            shutdown(client, resources);
+            throw e;
+        }
+    }
+
+    private static RedisClient client(Duration timeout, ClientResources resources) {
         RedisClient client = RedisClient.create(resources);
         client.setOptions(ClientOptions.builder()
                 .timeoutOptions(TimeoutOptions.enabled(timeout))
                 .build());
+        return client;
+    }
+
+    private static LettuceConnections sentinel(String address, Duration timeout, ClientResources resources) {
+        RedisURI uri = RedisURI.create(address);
+        uri.setTimeout(timeout);
+        RedisClient client = client(timeout, resources);
         try {
             StatefulRedisMasterReplicaConnection<String, String> primary =
                     connected(() -> MasterReplica.connect(client, StringCodec.UTF8, uri));

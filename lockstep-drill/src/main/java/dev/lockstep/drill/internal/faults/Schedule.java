@@ -62,6 +62,9 @@ public record Schedule(List<Step> steps, Duration length) {
 
     /** The schedule of the client's drill. */
     public static Schedule of(DrillSettings settings) {
+        if (settings.isDemo()) {
+            return demo();
+        }
         return settings.isStory()
                 ? story(settings.topology())
                 : random(settings.topology(), settings.seed(), settings.duration(), settings.faults());
@@ -105,6 +108,22 @@ public record Schedule(List<Step> steps, Duration length) {
                         step(12_000, FaultKind.ADD_REPLICA, 0, 0),
                         step(20_000, FaultKind.KILL_PRIMARY, 6_000, 0)),
                 Duration.ofSeconds(45));
+    }
+
+    /** The replicas lag in turn, because Lettuce keeps reading from one of them, and the drill cannot know which. */
+    public static Schedule demo() {
+        return new Schedule(
+                List.of(
+                        laggingReplica(3_000, 0),
+                        laggingReplica(9_000, 1),
+                        step(16_000, FaultKind.KILL_PRIMARY, 3_000, 0)),
+                Duration.ofSeconds(30));
+    }
+
+    private static Step laggingReplica(long atMillis, int pick) {
+        return new Step(
+                Duration.ofMillis(atMillis),
+                new Fault(FaultKind.SLOW_PRIMARY_REPLICA, Duration.ofSeconds(4), pick, Duration.ofMillis(200)));
     }
 
     private static Step step(long at, FaultKind kind, long lasting, int pick) {

@@ -25,9 +25,14 @@ public final class ResultTable<T> {
     private final Function<T, String> name;
     private final List<Line> lines = new ArrayList<>();
 
-    public ResultTable(List<T> columns, Function<T, String> name, Function<T, Verdict> verdict) {
+    /** A table without verdicts, for text only. */
+    public ResultTable(List<T> columns, Function<T, String> name) {
         this.columns = columns;
         this.name = name;
+    }
+
+    public ResultTable(List<T> columns, Function<T, String> name, Function<T, Verdict> verdict) {
+        this(columns, name);
         Function<T, Verdict.Kind> kind = verdict.andThen(Verdict::kind);
         finding("verdict", "", kind.andThen(Verdict.Kind::name), column -> kind.apply(column) == Verdict.Kind.INVALID);
     }

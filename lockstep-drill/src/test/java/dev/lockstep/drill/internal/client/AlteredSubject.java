@@ -37,7 +37,7 @@ final class AlteredSubject implements Subject {
 
     @Override
     public ClientReports reports() {
-        return lettuce.reports();
+        return ClientReports.NONE; // unlike the control, it is judged on every feature
     }
 
     @Override

@@ -129,4 +129,16 @@ class ClientJudgeTest {
                         .kind())
                 .isEqualTo(Verdict.Kind.INVALID);
     }
+
+    @Test
+    void doesNotChargeAClientWithFeaturesThatItDoesNotUse() {
+        Script script = healthy(200)
+                .read(BOUNDED_100, Op.READ_BOUNDED, 0, 600)
+                .read(BOUNDED_100, Op.READ_NEAR_BOUNDED, 0, 610)
+                .finals(Script.DURABLE_LIST)
+                .reportedLost(Script.DURABLE_LIST, 1);
+
+        assertThat(verdict(script, 5, null).reasons()).hasSize(3);
+        assertThat(verdict(script.basicCallsOnly(), 5, null).kind()).isEqualTo(Verdict.Kind.VALID);
+    }
 }

@@ -99,4 +99,12 @@ class MeasurementTest {
         assertThat(calls.reads()).containsExactly(1, 0);
         assertThat(calls.failed()).containsExactly(0, 1);
     }
+
+    @Test
+    void latenciesLeaveOutTheWorkThatAControlDoesNotDo() {
+        Figures figures = figures(new Script().write(1, 10).slowly(Op.APPEND_DURABLE, Script.DURABLE_LIST, 1, 20, 300));
+
+        assertThat(figures.writes().p99()).isEqualTo(millis(1));
+        assertThat(figures.writes().longest()).isEqualTo(millis(280));
+    }
 }

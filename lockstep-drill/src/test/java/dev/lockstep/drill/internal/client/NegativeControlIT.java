@@ -81,7 +81,12 @@ class NegativeControlIT {
     @EnumSource(names = {"SENTINEL", "CLUSTER"})
     void findsAClientThatReadsAnyReplica(DrillSettings.Topology topology) throws Exception {
         long seed = topology == CLUSTER ? 1 : seedThatCutsBothReplicas();
-        ClientResult client = drilled(topology, LettuceSubject::new, 5_000, seed, FaultKind.CUT_PRIMARY_REPLICA);
+        ClientResult client = drilled(
+                topology,
+                context -> new AlteredSubject(context, "Any replica", session -> session),
+                5_000,
+                seed,
+                FaultKind.CUT_PRIMARY_REPLICA);
 
         assertThat(client.verdict().kind()).isEqualTo(Verdict.Kind.INVALID);
         assertThat(count(client, Anomaly.OWN_WRITE_NOT_READ)).isPositive();

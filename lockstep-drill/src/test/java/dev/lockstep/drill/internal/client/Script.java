@@ -43,6 +43,7 @@ final class Script {
     private final List<ClientReports.Emptied> emptied = new ArrayList<>();
     private final Map<String, Long> lost = new HashMap<>();
     private final Map<Promise, String> unkept = new HashMap<>();
+    private boolean basicCallsOnly;
     private Placement placement = Placement.single();
     private final List<PrimaryChange> changes = new ArrayList<>();
     private final List<FaultWindow> pauses = new ArrayList<>();
@@ -153,6 +154,11 @@ final class Script {
         return this;
     }
 
+    Script basicCallsOnly() {
+        basicCallsOnly = true;
+        return this;
+    }
+
     Script finals(int key, long... values) {
         finals.put(key, values);
         return this;
@@ -162,7 +168,7 @@ final class Script {
         return new ClientHistory(
                 KEYS,
                 calls,
-                new ClientReports(told, lost, emptied, true, unkept),
+                new ClientReports(told, lost, emptied, true, unkept, basicCallsOnly),
                 changes,
                 finals,
                 placement,
