@@ -9,7 +9,11 @@ import dev.lockstep.client.internal.runtime.TopologySource;
 import dev.lockstep.client.lettuce.NodeClient;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Promise;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
+import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyWatcher;
 import io.lettuce.core.resource.ClientResources;
@@ -36,6 +40,8 @@ final class ClientRuntime {
 
     /** A replica reports its offset at least once a second. */
     private static final long LAST_WAIT = TimeUnit.SECONDS.toNanos(2);
+
+    private static final long UNVERIFIED_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     final TopologyWatcher watcher;
     final ClientCore core;
@@ -90,6 +96,7 @@ final class ClientRuntime {
         built = true;
         watcher.addListener((before, after) -> follow(after));
         follow(watcher.current());
+        followReplicasUntilVerified();
         scheduler.every(TimeUnit.SECONDS.toNanos(1), this::beat);
         if (awaitPrimary) {
             awaitConnections(deployment.connectTimeout());
@@ -104,6 +111,23 @@ final class ClientRuntime {
                 && !Thread.currentThread().isInterrupted()) {
             scheduler.await(new CompletableFuture<>(), TimeUnit.MILLISECONDS.toNanos(1));
         }
+    }
+
+    /** The watcher publishes nothing before it has verified a primary, but the replicas that it has found can answer reads. */
+    private void followReplicasUntilVerified() {
+        Topology seen = watcher.seen();
+        if (seen.version() == 0 && watcher.deployment().mode() != Deployment.Mode.CLUSTER) {
+            // While a server has not been asked, or calls itself a primary, this may be an ordinary start.
+            if (seen.shards().stream().flatMap(Shard::nodes).allMatch(ClientRuntime::isNoPrimary)) {
+                core.routes.followUnverified(seen);
+            }
+            scheduler.later(UNVERIFIED_POLL_NANOS, this::followReplicasUntilVerified);
+        }
+    }
+
+    private static boolean isNoPrimary(Node node) {
+        ReplicationInfo info = node.info();
+        return node.isAsked() && (!node.reachable() || (info != null && info.role() == Role.REPLICA));
     }
 
     private void beat() {

@@ -7,6 +7,7 @@ import java.time.Duration;
 public final class Consistency {
 
     private static final Consistency PRIMARY_ONLY = new Consistency(Freshness.PRIMARY);
+    private static final Consistency PRIMARY_PREFERRED = new Consistency(Freshness.PRIMARY_PREFERRED);
     private static final Consistency SEEN_BY_SESSION = new Consistency(Freshness.SESSION);
     private static final Consistency ANYTHING = new Consistency(new Freshness(Freshness.Level.ANY, Duration.ZERO));
 
@@ -19,6 +20,11 @@ public final class Consistency {
     /** Only the primary answers. */
     public static Consistency primary() {
         return PRIMARY_ONLY;
+    }
+
+    /** The primary answers. While it is unreachable, or silent for longer than the socket timeout, this is {@link #session()}. */
+    public static Consistency primaryPreferred() {
+        return PRIMARY_PREFERRED;
     }
 
     /**

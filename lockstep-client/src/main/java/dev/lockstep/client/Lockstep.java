@@ -2,6 +2,7 @@ package dev.lockstep.client;
 
 import dev.lockstep.client.internal.history.Floors;
 import dev.lockstep.client.internal.path.ClientCore;
+import dev.lockstep.client.internal.replica.ReplicaPreference;
 import dev.lockstep.client.internal.runtime.Limits;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
@@ -11,6 +12,7 @@ import dev.lockstep.topology.SwitchoverException;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.TopologyWatcher;
+import io.lettuce.core.ReadFrom;
 import io.lettuce.core.codec.RedisCodec;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
@@ -49,6 +51,7 @@ public final class Lockstep implements AutoCloseable {
     private final View<String, String> primary;
     private final View<String, String> replica;
     private final View<String, String> session;
+    private final View<String, String> primaryPreferred;
 
     /**
      * Connects to the deployment that a URI names, such as {@code redis://host:6379} or
@@ -83,15 +86,15 @@ public final class Lockstep implements AutoCloseable {
                 builder.waitForFailover,
                 builder.maxWaitingThreads);
         Floors floors = listeners.sharedFloors(builder.onRollback);
-        runtime = new ClientRuntime(
-                builder.deployment,
-                builder.resources,
-                !builder.later,
-                listeners,
-                environment -> new ClientCore(environment, limits, builder.keyTimeouts, builder.onRollback, floors));
+        runtime = new ClientRuntime(builder.deployment, builder.resources, !builder.later, listeners, environment -> {
+            ClientCore made = new ClientCore(environment, limits, builder.keyTimeouts, builder.onRollback, floors);
+            made.routes.replicaPreference = builder.replicaPreference;
+            return made;
+        });
         watcher = runtime.watcher;
         core = runtime.core;
         primary = new View<>(core, core.policy, StringCodec.UTF8);
+        primaryPreferred = primary.reading(Consistency.primaryPreferred());
         replica = new View<>(core, core.policy.readingReplicas(true), StringCodec.UTF8);
         session = new View<>(core, core.policy.readingReplicas(false), StringCodec.UTF8);
     }
@@ -115,6 +118,11 @@ public final class Lockstep implements AutoCloseable {
      */
     public View<String, String> session() {
         return session;
+    }
+
+    /** The view that reads from the primary, and while that is unavailable like {@link #session()}. */
+    public View<String, String> primaryPreferred() {
+        return primaryPreferred;
     }
 
     /** A separate session, which has seen nothing yet. */
@@ -307,6 +315,7 @@ public final class Lockstep implements AutoCloseable {
         private final Map<String, Duration> keyTimeouts = new HashMap<>();
         private OnRollback onRollback = OnRollback.REPORT;
         private OnUncovered uncovered = OnUncovered.WAIT;
+        private ReplicaPreference replicaPreference = ReplicaPreference.NONE;
         private boolean waitForFailover;
         private int maxWaitingThreads = Limits.UNLIMITED;
         private int heldCalls = 65_536;
@@ -398,6 +407,24 @@ public final class Lockstep implements AutoCloseable {
          */
         public Builder replicaPatience(Duration patience) {
             replicaPatience = patience;
+            return this;
+        }
+
+        /**
+         * Which replicas get a read first. Another node answers if none matches, is reachable or is fresh enough. Default: all in turn.
+         *
+         * @param preference {@code subnet:10.0.1.0/24,10.0.2.0/24}, {@code regex:} and a pattern for the host, {@code zone:} and Valkey's
+         *     {@code availability-zone}, or {@code lowest-latency}
+         * @throws IllegalArgumentException for any other text
+         */
+        public Builder preferReplicas(String preference) {
+            replicaPreference = ReplicaPreference.parse(preference);
+            return this;
+        }
+
+        /** As {@link #preferReplicas(String)}, for the replicas that Lettuce's setting selects. */
+        public Builder preferReplicas(ReadFrom readFrom) {
+            replicaPreference = ReplicaPreference.of(readFrom);
             return this;
         }
 

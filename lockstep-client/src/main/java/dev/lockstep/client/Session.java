@@ -15,12 +15,14 @@ public final class Session {
 
     private final ClientCore core;
     private final Policy policy;
+    private final SessionPositions positions;
 
     /** @param joined whether the session and the client's own views see each other's writes and reads */
     Session(ClientCore core, Listeners listeners, boolean joined) {
         this.core = core;
         this.policy = core.policy.ofSession(
                 Floors.ofSession(listeners.rollbacksOf(this), joined ? core.policy.floors() : null));
+        this.positions = new SessionPositions(core, policy.floors(), core.routes.slotVersion());
     }
 
     /** The view that reads and writes on the primary. The session remembers what it sees there. */
@@ -41,6 +43,11 @@ public final class Session {
         return new View<>(core, policy.readingReplicas(false), StringCodec.UTF8);
     }
 
+    /** The view that reads from the primary, and while that is unavailable from a replica that has caught up with this session. */
+    public View<String, String> primaryPreferred() {
+        return primary().reading(Consistency.primaryPreferred());
+    }
+
     Floors floors() {
         return policy.floors();
     }
@@ -50,7 +57,7 @@ public final class Session {
      * {@link Lockstep#newSession(SessionToken)} does the same for a new session.
      */
     public void continueFrom(SessionToken token) {
-        new SessionPositions(core, floors()).continueFrom(token.seen());
+        positions.continueFrom(token.seen());
     }
 
     /** Whether a server has executed a write of this session. */
@@ -64,6 +71,6 @@ public final class Session {
      * @throws StaleReadException if the position does not become known within the default timeout
      */
     public SessionToken token() {
-        return new SessionToken(new SessionPositions(core, floors()).seen());
+        return new SessionToken(positions.seen());
     }
 }

@@ -1,6 +1,7 @@
 package dev.lockstep.client;
 
 import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.history.KeyBuckets;
 import dev.lockstep.client.internal.history.ReuseTerms;
 import dev.lockstep.client.internal.history.TrackingPeriod;
 import dev.lockstep.topology.Position;
@@ -38,7 +39,7 @@ public final class Tracked<V> {
     private final long until;
     private final int slot;
     private final int moves;
-    private final int bucket;
+    private final KeyBuckets bucket;
 
     Tracked(@Nullable V value, @Nullable ReuseTerms terms) {
         this.value = value;
@@ -49,7 +50,7 @@ public final class Tracked<V> {
         this.until = terms == null ? 0 : terms.until();
         this.slot = terms == null ? 0 : terms.slot();
         this.moves = terms == null ? 0 : terms.moves();
-        this.bucket = terms == null ? 0 : terms.bucket();
+        this.bucket = terms == null ? KeyBuckets.ALL : terms.bucket();
     }
 
     /** Stands for a value that is being read. */

@@ -5,6 +5,8 @@ import dev.lockstep.client.internal.call.Freshness;
 import dev.lockstep.client.internal.call.KeepRequest;
 import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.Request;
+import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.history.KeyBuckets;
 import dev.lockstep.client.internal.history.ReuseTerms;
 import dev.lockstep.client.internal.near.Trackers;
 import dev.lockstep.client.internal.path.ClientCore;
@@ -46,6 +48,8 @@ public final class TrackedReads<K, V> implements AutoCloseable {
     private final CommandPath path;
     private final Trackers.Reader reader = new Reader();
     private final Shelf<V> shelf;
+    private final Floors floors;
+    private final boolean readsOwnWrites;
 
     private final long leaseNanos;
     private final long ageNanos;
@@ -141,6 +145,8 @@ public final class TrackedReads<K, V> implements AutoCloseable {
             Duration age) {
         this.question = question;
         Freshness freshness = view.policy().freshness();
+        floors = view.policy().floors();
+        readsOwnWrites = freshness.level() == Freshness.Level.SESSION;
         core = view.core();
         codec = view.codec();
         path = core.path(view.policy(), codec);
@@ -153,12 +159,28 @@ public final class TrackedReads<K, V> implements AutoCloseable {
 
     /** The kept value of a key, if it may be returned now; null otherwise. Sends nothing to a server. */
     public @Nullable Tracked<V> current(K key) {
-        return closed ? null : shelf.current(name(key), core.now(), null);
+        return find(key, null);
     }
 
     /** As {@link #current(Object)}, but also null if the value may be too old for a session that has seen more than the view. */
     public @Nullable Tracked<V> current(K key, Session session) {
-        return closed ? null : shelf.current(name(key), core.now(), session.floors());
+        return find(key, session.floors());
+    }
+
+    private @Nullable Tracked<V> find(K key, @Nullable Floors session) {
+        // Before the look-up, since a write raises the floor before it stops being pending.
+        boolean writing =
+                (readsOwnWrites && hasPendingWrite(floors, key)) || (session != null && hasPendingWrite(session, key));
+        return closed || writing ? null : shelf.current(name(key), core.now(), session);
+    }
+
+    private boolean hasPendingWrite(Floors session, K key) {
+        Thread thread = core.environment.scheduler().currentThread();
+        if (!session.pendingWrites.overlap(thread, KeyBuckets.ALL)) {
+            return false; // saves nearly all hits the encoding of their key
+        }
+        Call read = call(question.of(key), 0);
+        return read == null || session.pendingWrites.overlap(thread, read.buckets);
     }
 
     /**
@@ -167,6 +189,10 @@ public final class TrackedReads<K, V> implements AutoCloseable {
      * view's timeout. Do not block in its callbacks.
      */
     public CompletionStage<@Nullable V> read(K key) {
+        if (hasPendingWrite(floors, key)) {
+            // This read follows the write, so it neither joins another thread's nor makes one wait.
+            return send(key, core.now(), false);
+        }
         return read(key, ownName(key), core.now());
     }
 
@@ -174,7 +200,7 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         UnderWay<V> mine = new UnderWay<>(core.now(), new CompletableFuture<>());
         UnderWay<V> other = closed ? null : underWay.putIfAbsent(name, mine);
         if (other == null) {
-            return read(key, askedAt).whenComplete((value, failure) -> {
+            return send(key, askedAt, true).whenComplete((value, failure) -> {
                 underWay.remove(name, mine);
                 end(mine.answer, value, failure);
             });
@@ -228,12 +254,13 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         }
     }
 
-    private CompletionStage<@Nullable V> read(K key, long askedAt) {
+    private CompletionStage<@Nullable V> send(K key, long askedAt, boolean coalesced) {
         AsyncCommand<K, ?, V> command = question.of(key);
         Call call = call(command, askedAt);
         if (call == null) {
             return command;
         }
+        call.coalesced = coalesced;
         if (closed || !survivesCodec(key, call.request)) {
             path.submit(call, null);
             return command.thenApply(question::answer);

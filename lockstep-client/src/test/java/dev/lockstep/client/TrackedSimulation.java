@@ -1,6 +1,7 @@
 package dev.lockstep.client;
 
 import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.history.KeyBuckets;
 import dev.lockstep.client.internal.history.Lineage;
 import dev.lockstep.client.internal.history.ReuseTerms;
 import dev.lockstep.client.internal.history.TrackingPeriod;
@@ -443,7 +444,7 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
                 expires ? read.askedAt + read.ttl[0] : Long.MAX_VALUE / 2,
                 bug == Bug.IGNORES_MOVES ? -1 : 0,
                 read.moves,
-                0,
+                KeyBuckets.ALL,
                 bug == Bug.IGNORES_THE_LEASE ? Long.MAX_VALUE / 2 : LEASE,
                 bug == Bug.IGNORES_THE_SESSION
                         ? null

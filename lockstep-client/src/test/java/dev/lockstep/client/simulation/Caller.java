@@ -59,6 +59,7 @@ final class Caller {
     private final Simulation simulation;
     private final World world;
     private final int number;
+    private final Thread thread = new Thread();
     private View<String, String> view;
     private TrackedReads<String, String> nearCache;
     private int left;
@@ -190,7 +191,9 @@ final class Caller {
         left--;
         open++;
         long held = client.lockstep.stats().callsHeld();
+        world.caller = thread;
         CompletableFuture<?> result = send(operation, commands).toCompletableFuture();
+        world.caller = null;
         if (client.lockstep.stats().callsHeld() > held) {
             simulation.promises.held(operation);
         }

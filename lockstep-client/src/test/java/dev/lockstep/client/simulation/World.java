@@ -28,6 +28,10 @@ final class World implements Scheduler {
     private final SplittableRandom random;
     private final List<String> story;
     private final List<String> focus;
+
+    /** Stands for the thread of the caller that is making a call; null for the client's own threads. */
+    Thread caller;
+
     private long now;
     private long scheduled;
     private String broken;
@@ -47,6 +51,11 @@ final class World implements Scheduler {
     @Override
     public long now() {
         return now;
+    }
+
+    @Override
+    public Thread currentThread() {
+        return caller == null ? Thread.currentThread() : caller;
     }
 
     @Override

@@ -13,6 +13,8 @@ import dev.lockstep.client.internal.command.KeySpec;
 import dev.lockstep.client.internal.command.Redirect;
 import dev.lockstep.client.internal.command.Request;
 import dev.lockstep.client.internal.history.Floor;
+import dev.lockstep.client.internal.history.KeyBuckets;
+import dev.lockstep.client.internal.history.PendingWrites;
 import dev.lockstep.client.internal.history.ShardHistory;
 import dev.lockstep.client.internal.runtime.Connection;
 import dev.lockstep.client.internal.runtime.Durations;
@@ -30,6 +32,7 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -65,7 +68,7 @@ public final class Call {
     static {
         try {
             STATE = MethodHandles.lookup().findVarHandle(Call.class, "state", int.class);
-            COUNTED = MethodHandles.lookup().findVarHandle(Call.class, "counted", Floor.class);
+            COUNTED = MethodHandles.lookup().findVarHandle(Call.class, "counted", PendingWrites.class);
         } catch (ReflectiveOperationException e) {
             throw new ExceptionInInitializerError(e);
         }
@@ -82,8 +85,8 @@ public final class Call {
     public final Policy policy;
     /** The slot of the call's keys in a Redis Cluster; -1 if it has no key. {@link #NO_CLUSTER} elsewhere. */
     public final int slot;
-    /** The bucket of the call's keys in its session's floor. */
-    public final int bucket;
+
+    public final KeyBuckets buckets;
     /** When the application made the call, by the scheduler's clock. */
     public final long invokedAt;
 
@@ -100,8 +103,11 @@ public final class Call {
 
     /** The shard or crossing that has the call; null until it is routed. */
     private volatile @Nullable CallDestination destination;
-    /** The floor on which the call counts as an unanswered write; null if there is none. */
-    private volatile @Nullable Floor counted;
+    /** Where the call counts as an unanswered write; null if it does not. */
+    private volatile @Nullable PendingWrites counted;
+
+    /** Whether several threads wait for this read, none of which had a pending write to its key. */
+    public boolean coalesced;
 
     /** The application's thread that made the call. Set before the call is submitted. */
     public Thread caller;
@@ -139,6 +145,12 @@ public final class Call {
     /** How many times a replica has failed to answer the call. */
     public int replicasTried;
 
+    /** How old the call must be before it is next offered to the replicas, while it is held for a primary. */
+    public long nextRerouteAgeNanos;
+
+    /** Whether an attempt on a silent primary was abandoned. That happens once, since the read itself may be the slow command. */
+    public boolean abandonedOnPrimary;
+
     /** The position that a replica must have reached to answer the call; null if any position will do. */
     @Nullable
     public Position required;
@@ -166,7 +178,10 @@ public final class Call {
         this.traits = traits;
         this.slot = slot;
         this.policy = policy;
-        this.bucket = policy.floors().bucketOf(traits, request);
+        if (policy.readsReplicas()) {
+            policy.floors().wantPositions();
+        }
+        this.buckets = policy.floors().bucketsOf(command, traits, request);
         if (traits.isWrite() && ConditionalWrites.onlyReads(command.getType(), request)) {
             readOnly = true;
         }
@@ -219,21 +234,27 @@ public final class Call {
         return policy.floors().of(shard);
     }
 
-    /** Makes the session's reads on this floor follow this write, until the write has ended or goes to another shard. */
-    public void orderReadsBehindOn(Floor floor) {
-        if (counted != floor) {
-            floor.writeStarted(bucket);
-            uncount((Floor) COUNTED.getAndSet(this, floor));
+    /** Makes the thread's reads of these keys follow this write to the primary, until the write has ended. */
+    public void countAsPendingWrite() {
+        if (counted == null) {
+            PendingWrites pending = policy.floors().pendingWrites;
+            pending.add(caller, buckets);
+            counted = pending;
             if (state == ENDED) {
-                uncount((Floor) COUNTED.getAndSet(this, null));
+                uncount();
             }
         }
     }
 
-    private void uncount(@Nullable Floor floor) {
-        if (floor != null) {
-            floor.writeEnded(bucket);
+    private void uncount() {
+        PendingWrites pending = (PendingWrites) COUNTED.getAndSet(this, null);
+        if (pending != null) {
+            pending.remove(caller, buckets);
         }
+    }
+
+    public boolean followsPendingWrite() {
+        return !coalesced && policy.floors().pendingWrites.overlap(caller, buckets);
     }
 
     /** Notes that the server flags the command {@code readonly}, which was not known when the call was made. */
@@ -256,8 +277,8 @@ public final class Call {
     }
 
     /** Whether a conditional write has found its key taken. A repair must not delete that key. */
-    public boolean foundKeyTaken(boolean replyIsNilOrZero) {
-        return replyIsNilOrZero && !maybeApplied && ConditionalWrites.writesOnlyIfAbsent(command.getType(), request);
+    public boolean foundKeyTaken(BooleanSupplier replyIsNilOrZero) {
+        return !maybeApplied && ConditionalWrites.foundKeyTaken(command.getType(), request, replyIsNilOrZero);
     }
 
     private static boolean isRejection(String error) {
@@ -337,7 +358,7 @@ public final class Call {
 
     private boolean ended(boolean first) {
         if (first && counted != null) {
-            uncount((Floor) COUNTED.getAndSet(this, null));
+            uncount();
         }
         return first;
     }

@@ -4,10 +4,12 @@ import java.time.Duration;
 import java.util.Locale;
 
 /** How fresh a read must be: the inside of the public class {@code Consistency}. */
-public record Freshness(Level level, Duration bound) {
+public record Freshness(Level level, Duration bound, boolean prefersPrimary) {
 
     public static final Freshness PRIMARY = new Freshness(Level.PRIMARY, Duration.ZERO);
     public static final Freshness SESSION = new Freshness(Level.SESSION, Duration.ZERO);
+
+    public static final Freshness PRIMARY_PREFERRED = new Freshness(Level.SESSION, Duration.ZERO, true);
 
     public enum Level {
         PRIMARY,
@@ -16,8 +18,15 @@ public record Freshness(Level level, Duration bound) {
         ANY
     }
 
+    public Freshness(Level level, Duration bound) {
+        this(level, bound, false);
+    }
+
     @Override
     public String toString() {
+        if (prefersPrimary) {
+            return "primaryPreferred";
+        }
         return level == Level.BOUNDED
                 ? "boundedStaleness(" + bound.toMillis() + " ms)"
                 : level.name().toLowerCase(Locale.ROOT);

@@ -39,7 +39,7 @@ public final class KeepRequest {
         }
         boolean ofSession = call.policy.freshness().level() == Freshness.Level.SESSION;
         terms = new ReuseTerms(
-                period, askedAt, askedAt + life, call.slot, moves, call.bucket, leaseNanos, ofSession ? floor : null);
+                period, askedAt, askedAt + life, call.slot, moves, call.buckets, leaseNanos, ofSession ? floor : null);
     }
 
     /** Null if the value came over a connection that gets no invalidations. */

@@ -3,6 +3,7 @@ package dev.lockstep.client.internal.command;
 import io.lettuce.core.protocol.CommandType;
 import io.lettuce.core.protocol.ProtocolKeyword;
 import java.util.Locale;
+import java.util.function.BooleanSupplier;
 
 /** Commands that the server flags as writes, although their arguments or their reply may show that they change nothing. */
 public final class ConditionalWrites {
@@ -20,11 +21,12 @@ public final class ConditionalWrites {
         };
     }
 
-    /** Whether a reply of nil or 0 means that an existing key was left alone, such as another client's lock. */
-    public static boolean writesOnlyIfAbsent(ProtocolKeyword type, Request request) {
+    /** Whether the reply means that an existing key was left alone, such as another client's lock. */
+    public static boolean foundKeyTaken(ProtocolKeyword type, Request request, BooleanSupplier replyIsNilOrZero) {
         return switch (nameOf(type)) {
-            case "SETNX", "MSETNX", "HSETNX", "RENAMENX" -> true;
-            case "SET" -> hasOption(request, 2, "NX") && !hasOption(request, 2, "GET");
+            case "SETNX", "MSETNX", "HSETNX", "RENAMENX" -> replyIsNilOrZero.getAsBoolean();
+            case "SET" ->
+                replyIsNilOrZero.getAsBoolean() && hasOption(request, 2, "NX") && !hasOption(request, 2, "GET");
             default -> false;
         };
     }

@@ -99,8 +99,12 @@ public final class Request {
 
     /** A hash of the first argument, which is the key of every command that has only one key; 0 if there is none. */
     public int keyHash() {
+        return keyHash(bytes, firstAt, firstLength);
+    }
+
+    public static int keyHash(byte[] bytes, int from, int length) {
         int hash = 0;
-        for (int i = firstAt; i < firstAt + firstLength; i++) {
+        for (int i = from; i < from + length; i++) {
             hash = 31 * hash + bytes[i];
         }
         return hash;

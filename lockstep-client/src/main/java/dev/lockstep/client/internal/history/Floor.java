@@ -1,17 +1,19 @@
 package dev.lockstep.client.internal.history;
 
 import dev.lockstep.topology.Position;
-import java.util.concurrent.atomic.AtomicIntegerArray;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * What one session has seen of one shard, and so the least that its reads must show. Thread-safe.
  *
- * <p>A floor has a cell for each bucket of keys, so that a write to one key does not delay the reads of all others.
+ * <p>The floor of the client's own views has a cell for each bucket of keys, so that a write to one key does not delay the reads of all
+ * others. A {@code Session} is created for each request, and has only the cell for all keys.
  */
 public final class Floor implements ReuseTerms.Seen {
-    /* A cell never goes down. The last cell stands for all keys at once: commands with several keys, scripts and transactions.
+    /* A cell never goes down. The last cell stands for all keys at once: scripts, and commands such as FLUSHDB.
      *
      * Positions of an old lineage cannot be compared with those of a new one. So after a failover, rebase() goes through all
      * cells and reports what was lost. A raise does the same for its own cell, before and after it replaces the cell. */
@@ -24,34 +26,56 @@ public final class Floor implements ReuseTerms.Seen {
      */
     record Cell(@Nullable Mark primary, @Nullable Position replica) {}
 
+    /**
+     * What a token has left to be checked against the primary. The check costs an INFO, so it waits until the session uses the shard.
+     *
+     * @param sinceNanos when the session took the token
+     * @param requiresCurrent whether reads require the primary's position of that time
+     * @param claimed a position that may be forged, and so beyond the primary's
+     * @param requested the mark that will settle the check; null until it begins
+     */
+    private record TokenCheck(
+            long sinceNanos,
+            boolean requiresCurrent,
+            @Nullable Position claimed,
+            @Nullable Mark requested) {}
+
     /** All floors of the same session. */
     final Floors owner;
 
     private final ShardHistory shard;
-    private final int buckets;
+    /** The index of the cell for all keys. */
+    private final int allKeys;
+
     private final AtomicReferenceArray<Cell> cells;
-    private final AtomicIntegerArray unanswered;
+    private final AtomicReference<@Nullable TokenCheck> tokenCheck = new AtomicReference<>();
     private volatile boolean rolledBack;
 
-    /** @param buckets a power of two */
-    Floor(Floors owner, ShardHistory shard, int buckets) {
+    Floor(Floors owner, ShardHistory shard) {
         this.owner = owner;
         this.shard = shard;
-        this.buckets = buckets;
-        this.cells = new AtomicReferenceArray<>(buckets + 1);
-        this.unanswered = new AtomicIntegerArray(buckets + 1);
-        for (int i = 0; i <= buckets; i++) {
+        this.allKeys = owner.isShared() ? KeyBuckets.COUNT : 0;
+        this.cells = new AtomicReferenceArray<>(allKeys + 1);
+        for (int i = 0; i <= allKeys; i++) {
             cells.setRelease(i, NOTHING);
         }
     }
 
-    /** The bucket that stands for all keys. */
-    public int allKeys() {
-        return buckets;
+    /** Notes that the session has seen the primary at this mark. */
+    public void raise(KeyBuckets keys, Mark mark) {
+        for (int index : keys.indexes) {
+            raise(Math.min(index, allKeys), mark);
+        }
     }
 
-    /** Notes that the session has seen the primary at this mark. */
-    public void raise(int bucket, Mark mark) {
+    /** Notes that the session has seen a replica at this position. */
+    public void raise(KeyBuckets keys, Position position) {
+        for (int index : keys.indexes) {
+            raise(Math.min(index, allKeys), position);
+        }
+    }
+
+    private void raise(int bucket, Mark mark) {
         Cell old = rebase(bucket);
         while (old.primary() != mark && (old.primary() == null || mark.isAfter(old.primary()))) {
             Cell raised = old.replica() == null ? mark.alone : new Cell(mark, old.replica());
@@ -63,8 +87,7 @@ public final class Floor implements ReuseTerms.Seen {
         }
     }
 
-    /** Notes that the session has seen a replica at this position. */
-    public void raise(int bucket, Position position) {
+    private void raise(int bucket, Position position) {
         Cell old = rebase(bucket);
         while (old.replica() == null || !shard.reaches(old.replica(), position)) {
             if (cells.compareAndSet(bucket, old, new Cell(old.primary(), position))) {
@@ -75,16 +98,61 @@ public final class Floor implements ReuseTerms.Seen {
         }
     }
 
-    /** Lowers the position that a token claimed to that of the primary, if the primary has not come so far. */
-    public void limit(int bucket, Position claimed, @Nullable Position most) {
-        Lineage lineage = shard.lineage();
-        Cell cell = cells.get(bucket);
-        while (most != null && lineage != null && claimed.equals(cell.replica()) && !lineage.reaches(most, claimed)) {
-            if (cells.compareAndSet(bucket, cell, new Cell(cell.primary(), most))) {
-                return;
-            }
-            cell = cells.get(bucket);
+    /** Leaves a token's position, or its lack of one, to {@link #checkToken}. */
+    public void deferTokenCheck(boolean requiresCurrent, long now) {
+        tokenCheck.updateAndGet(before -> new TokenCheck(
+                now,
+                requiresCurrent || (before != null && before.requiresCurrent),
+                cells.get(allKeys).replica(),
+                null));
+    }
+
+    /** Whether a token requires the primary's current position, which is not known yet. */
+    public boolean requiresCurrentPosition() {
+        TokenCheck check = tokenCheck.get();
+        return check != null && check.requiresCurrent;
+    }
+
+    public boolean hasUncheckedToken() {
+        TokenCheck check = tokenCheck.get();
+        return check != null && check.requested == null;
+    }
+
+    /** @param currentPosition gives a mark that covers all that the primary has executed */
+    public void checkToken(Supplier<Mark> currentPosition) {
+        TokenCheck deferred = tokenCheck.get();
+        if (deferred == null || deferred.requested != null) {
+            return;
         }
+        Mark mark = currentPosition.get();
+        TokenCheck running = new TokenCheck(deferred.sinceNanos, deferred.requiresCurrent, deferred.claimed, mark);
+        if (!tokenCheck.compareAndSet(deferred, running)) {
+            return;
+        }
+        mark.whenSettled(() -> {
+            Position position = mark.position();
+            if (position != null && running.claimed != null) {
+                limit(running.claimed, position);
+            }
+            if (position != null && running.requiresCurrent) {
+                raise(allKeys, mark);
+            }
+            tokenCheck.compareAndSet(running, position == null ? deferred : null);
+        });
+    }
+
+    /** No true position is beyond the primary's, so a forged token can require no more than that. */
+    private void limit(Position claimed, Position ofPrimary) {
+        Lineage lineage = shard.lineage();
+        if (lineage != null && !lineage.reaches(ofPrimary, claimed)) {
+            cells.updateAndGet(
+                    allKeys, cell -> claimed.equals(cell.replica()) ? new Cell(cell.primary(), ofPrimary) : cell);
+        }
+    }
+
+    /** Whether the primary has answered the session. */
+    public boolean hasUsedPrimary() {
+        return cells.get(allKeys).primary() != null;
     }
 
     /** Reports a rollback of something that has no position. */
@@ -94,7 +162,7 @@ public final class Floor implements ReuseTerms.Seen {
         }
         Lineage lineage = shard.lineage();
         if (lineage != null) {
-            raise(buckets, lineage.start());
+            raise(allKeys, lineage.start());
         }
         report(null, lineage == null ? "" : lineage.history());
     }
@@ -109,11 +177,15 @@ public final class Floor implements ReuseTerms.Seen {
         owner.listener.rolledBack(shard.name(), seen, history);
     }
 
-    /** A mark whose position must be known before a replica may answer a read of the bucket; null if there is none. */
+    /** A mark whose position must be known before a replica may answer a read of the keys; null if there is none. */
     @Nullable
-    public Mark unknown(int bucket) {
-        for (int i = first(bucket); i <= buckets; i = next(bucket, i)) {
-            Mark mark = cells.get(i).primary();
+    public Mark unknown(KeyBuckets keys) {
+        TokenCheck check = tokenCheck.get(); // first, since a check raises the cell before it ends
+        if (check != null && check.requiresCurrent) {
+            return check.requested == null ? Mark.UNKNOWN : check.requested;
+        }
+        for (int i = cellCount(keys) - 1; i >= 0; i--) {
+            Mark mark = cell(keys, i).primary();
             if (mark != null && mark.position() == null) {
                 return mark;
             }
@@ -121,12 +193,12 @@ public final class Floor implements ReuseTerms.Seen {
         return null;
     }
 
-    /** The furthest known position that a replica must have reached for a read of the bucket; null if any position will do. */
+    /** The furthest known position that a replica must have reached for a read of the keys; null if any position will do. */
     @Nullable
-    public Position known(int bucket) {
+    public Position known(KeyBuckets keys) {
         Position furthest = null;
-        for (int i = first(bucket); i <= buckets; i = next(bucket, i)) {
-            Cell cell = cells.get(i);
+        for (int i = cellCount(keys) - 1; i >= 0; i--) {
+            Cell cell = cell(keys, i);
             Mark mark = cell.primary();
             furthest = shard.further(furthest, mark == null ? null : mark.position());
             furthest = shard.further(furthest, cell.replica());
@@ -135,14 +207,15 @@ public final class Floor implements ReuseTerms.Seen {
     }
 
     @Override
-    public boolean isCoveredBy(TrackingPeriod.Report report, int bucket) {
+    public boolean isCoveredBy(TrackingPeriod.Report report, KeyBuckets keys) {
         Position position = report.position();
         Lineage lineage = report.lineage();
-        if (hasUnansweredWrites(bucket)) {
+        TokenCheck check = tokenCheck.get();
+        if (check != null && check.requiresCurrent && report.askedAt() - check.sinceNanos <= 0) {
             return false;
         }
-        for (int i = first(bucket); i <= buckets; i = next(bucket, i)) {
-            Cell cell = cells.get(i);
+        for (int i = cellCount(keys) - 1; i >= 0; i--) {
+            Cell cell = cell(keys, i);
             Mark mark = cell.primary();
             if (position == null || lineage == null) {
                 if (mark != null && !mark.wasReportedBefore(report.askedAt())) {
@@ -161,18 +234,21 @@ public final class Floor implements ReuseTerms.Seen {
         return true;
     }
 
-    /** A read of one bucket looks at that cell and at the cell for all keys. A read of many keys looks at every cell. */
-    private int first(int bucket) {
-        return bucket == buckets ? 0 : bucket;
+    /** A read depends on the cells of its keys, and on the cell for all keys. */
+    private int cellCount(KeyBuckets keys) {
+        return 1 + (allKeys == 0 || keys.isAll() ? allKeys : keys.indexes.length);
     }
 
-    private int next(int bucket, int at) {
-        return bucket == buckets || at == buckets ? at + 1 : buckets;
+    private Cell cell(KeyBuckets keys, int number) {
+        if (number == 0) {
+            return cells.get(allKeys);
+        }
+        return cells.get(keys.isAll() ? number - 1 : keys.indexes[number - 1]);
     }
 
     /** Reports everything that the shard's present lineage lacks. */
     public void rebase() {
-        for (int i = 0; i <= buckets; i++) {
+        for (int i = 0; i <= allKeys; i++) {
             rebase(i);
         }
     }
@@ -211,23 +287,5 @@ public final class Floor implements ReuseTerms.Seen {
         }
         rolledBack = false;
         return true;
-    }
-
-    /** Until the write has ended, the session's reads of the bucket must follow it to the primary. */
-    public void writeStarted(int bucket) {
-        unanswered.incrementAndGet(bucket);
-    }
-
-    public void writeEnded(int bucket) {
-        unanswered.decrementAndGet(bucket);
-    }
-
-    public boolean hasUnansweredWrites(int bucket) {
-        for (int i = first(bucket); i <= buckets; i = next(bucket, i)) {
-            if (unanswered.get(i) > 0) {
-                return true;
-            }
-        }
-        return false;
     }
 }

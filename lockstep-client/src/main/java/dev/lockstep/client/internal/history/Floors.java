@@ -3,6 +3,7 @@ package dev.lockstep.client.internal.history;
 import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.Request;
 import dev.lockstep.topology.Position;
+import io.lettuce.core.protocol.RedisCommand;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
@@ -19,32 +20,31 @@ public final class Floors {
         void rolledBack(String shard, @Nullable Position seen, String history);
     }
 
-    /** The client's own views have many callers, whose writes should not make each other's reads wait. */
-    private static final int SHARED_BUCKETS = 1024;
+    public final PendingWrites pendingWrites = new PendingWrites();
 
     final RollbackListener listener;
     private final @Nullable Floors joined;
-    private final int buckets;
+    private final boolean shared;
     private final Map<ShardHistory, Floor> byShard = new ConcurrentHashMap<>();
     private volatile boolean written;
     private volatile boolean wantsPositions;
 
     /** The floors of the client's own views. */
     public static Floors shared(RollbackListener listener) {
-        return new Floors(listener, null, SHARED_BUCKETS);
+        return new Floors(listener, null, true);
     }
 
     /** @param joined other floors, which see this session's writes and whose reads this session sees; null for none */
     public static Floors ofSession(RollbackListener listener, @Nullable Floors joined) {
-        Floors session = new Floors(listener, joined, 1);
+        Floors session = new Floors(listener, joined, false);
         session.wantsPositions = true; // its token may be asked for at any time
         return session;
     }
 
-    private Floors(RollbackListener listener, @Nullable Floors joined, int buckets) {
+    private Floors(RollbackListener listener, @Nullable Floors joined, boolean shared) {
         this.listener = listener;
         this.joined = joined;
-        this.buckets = buckets;
+        this.shared = shared;
     }
 
     /**
@@ -65,33 +65,29 @@ public final class Floors {
     }
 
     boolean isShared() {
-        return buckets == SHARED_BUCKETS;
+        return shared;
     }
 
-    /** The bucket of the request's keys. It is the same in every shard. */
-    public int bucketOf(CommandTraits traits, Request request) {
-        if (!traits.singleKey()) {
-            return buckets;
+    /** Parsing the keys pays off only once there are reads that depend on positions. */
+    public KeyBuckets bucketsOf(RedisCommand<?, ?, ?> command, CommandTraits traits, Request request) {
+        if (traits.singleKey()) {
+            return KeyBuckets.ofFirstKey(request);
         }
-        if (buckets == 1) {
-            return 0;
-        }
-        int spread = request.keyHash() * 0x9E3779B9;
-        return (spread >>> 16) & (buckets - 1);
+        return wantsPositions ? KeyBuckets.of(command, request) : KeyBuckets.ALL;
     }
 
     public Floor of(ShardHistory shard) {
         Floor floor = byShard.get(shard);
-        return floor != null ? floor : byShard.computeIfAbsent(shard, its -> its.watch(new Floor(this, its, buckets)));
+        return floor != null ? floor : byShard.computeIfAbsent(shard, its -> its.watch(new Floor(this, its)));
     }
 
     /** Notes that the primary executed a write at this mark; null if the server is no longer the primary. */
-    public void wrote(CommandTraits traits, Request request, @Nullable Mark mark, ShardHistory shard) {
+    public void wrote(KeyBuckets keys, @Nullable Mark mark, ShardHistory shard) {
         if (!written) { // all callers share this field, and each write to it costs a fence
             written = true;
         }
         if (joined != null && mark != null) {
-            joined.of(shard).raise(joined.bucketOf(traits, request), mark);
+            joined.of(shard).raise(keys, mark);
         }
     }
 
@@ -99,18 +95,18 @@ public final class Floors {
         return written;
     }
 
-    /** As {@link Floor#unknown}, for a read of this session. The joined floors have other buckets, so they need the request. */
+    /** As {@link Floor#unknown}, for a read of this session. */
     @Nullable
-    public Mark unknown(int bucket, CommandTraits traits, Request request, ShardHistory shard) {
-        Mark own = of(shard).unknown(bucket);
-        return own != null || joined == null ? own : joined.of(shard).unknown(joined.bucketOf(traits, request));
+    public Mark unknown(KeyBuckets keys, ShardHistory shard) {
+        Mark own = of(shard).unknown(keys);
+        return own != null || joined == null ? own : joined.of(shard).unknown(keys);
     }
 
     /** As {@link Floor#known}, for a read of this session. */
     @Nullable
-    public Position known(int bucket, CommandTraits traits, Request request, ShardHistory shard) {
-        Position own = of(shard).known(bucket);
-        return joined == null ? own : shard.further(own, joined.of(shard).known(joined.bucketOf(traits, request)));
+    public Position known(KeyBuckets keys, ShardHistory shard) {
+        Position own = of(shard).known(keys);
+        return joined == null ? own : shard.further(own, joined.of(shard).known(keys));
     }
 
     void forget(ShardHistory dissolved) {

@@ -13,6 +13,13 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Mark {
 
+    /** Stands for a position that nobody has asked for. */
+    public static final Mark UNKNOWN = new Mark(0, 0);
+
+    static {
+        UNKNOWN.settle(null);
+    }
+
     /** The number of the connection to the primary. Later connections have greater numbers. */
     private final long epoch;
     /** The number of the moment on that connection. Later moments have greater numbers. */

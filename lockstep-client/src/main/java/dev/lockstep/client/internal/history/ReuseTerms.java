@@ -20,13 +20,13 @@ public record ReuseTerms(
         long until,
         int slot,
         int moves,
-        int bucket,
+        KeyBuckets bucket,
         long leaseNanos,
         @Nullable Seen seen) {
 
     /** What a session has seen of a shard. */
     public interface Seen {
         /** Whether the report includes everything that the session has seen of the bucket's keys. */
-        boolean isCoveredBy(TrackingPeriod.Report report, int bucket);
+        boolean isCoveredBy(TrackingPeriod.Report report, KeyBuckets bucket);
     }
 }

@@ -25,6 +25,7 @@ public final class ShardHistory {
     private final Samples samples = new Samples();
     private final Set<Floor> floors = Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
     private volatile @Nullable Lineage lineage;
+    private volatile @Nullable Lineage provisional;
     private volatile boolean absent;
 
     // The primary and its history by the topology, which may be ahead of the lane.
@@ -94,9 +95,32 @@ public final class ShardHistory {
         return same && primary != null && primary.equals(followed) ? known : null;
     }
 
+    /** The lineage that a replica must belong to. Until the lane has reached the first primary, that may be a replica's own. */
+    @Nullable
+    public Lineage lineageForReads() {
+        Lineage known = lineage;
+        return known != null || absent ? known : provisional;
+    }
+
+    /**
+     * Lets a client that starts without a primary read from the replicas in this history. The choice is final, so that all positions
+     * stay comparable until the first primary shows which of them have survived.
+     */
+    public synchronized void followProvisionally(ReplicationInfo replica) {
+        if (provisional == null) {
+            // A replica may understate what it shares with its parent history, so the shared graph must not learn this.
+            HistoryGraph own = new HistoryGraph();
+            String parent = replica.parentHistory();
+            if (parent != null) {
+                own.continues(replica.position().history(), parent, replica.parentCut());
+            }
+            provisional = new Lineage(replica.position(), own);
+        }
+    }
+
     /** As {@link Lineage#reaches}; false without a lineage. */
     boolean reaches(Position copy, Position least) {
-        Lineage known = lineage;
+        Lineage known = lineageForReads();
         return known != null && known.reaches(copy, least);
     }
 
@@ -109,11 +133,15 @@ public final class ShardHistory {
         return reaches(one, other) ? one : other;
     }
 
-    /** Whether the position has survived. Before the lane has reached a primary, the topology's word counts. */
+    /** Whether the position has survived. Before the lane has reached a primary, the topology's word counts, or else a replica's. */
     public HistoryGraph.Fate fate(Position seen) {
         Lineage known = lineage;
         String history = known != null ? known.history() : namedHistory;
-        return history == null ? HistoryGraph.Fate.UNKNOWN : graph.fate(seen, history);
+        if (history != null) {
+            return graph.fate(seen, history);
+        }
+        Lineage ofReplica = provisional;
+        return ofReplica != null && ofReplica.survives(seen) ? HistoryGraph.Fate.SURVIVED : HistoryGraph.Fate.UNKNOWN;
     }
 
     public void topologyNames(@Nullable Node primary) {

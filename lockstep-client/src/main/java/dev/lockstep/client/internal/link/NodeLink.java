@@ -1,12 +1,14 @@
 package dev.lockstep.client.internal.link;
 
 import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.command.OwnCommand;
 import dev.lockstep.client.internal.runtime.Connection;
 import dev.lockstep.client.internal.runtime.Scheduler;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.Patience;
+import io.lettuce.core.protocol.CommandType;
 import io.lettuce.core.protocol.RedisCommand;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -14,6 +16,7 @@ import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -119,6 +122,14 @@ public final class NodeLink implements Call.Carrier {
         return send(new Attempt(command, this, own));
     }
 
+    /** As {@link #send(RedisCommand, Attempt.Own)}, directly after an {@code ASKING}. */
+    public boolean sendAsking(RedisCommand<?, ?, ?> command, Attempt.Own asking, Attempt.Own own) {
+        return !dead
+                && enqueue(List.of(
+                        new Attempt(OwnCommand.text(CommandType.ASKING), this, asking),
+                        new Attempt(command, this, own)));
+    }
+
     private boolean send(Attempt attempt) {
         if (dead || !outbox.add(attempt)) {
             return false;
@@ -136,6 +147,10 @@ public final class NodeLink implements Call.Carrier {
         for (int i = 0; i < calls.size(); i++) {
             attempts.add(new Attempt(calls.get(i), this));
         }
+        return enqueue(attempts);
+    }
+
+    private boolean enqueue(List<Attempt> attempts) {
         if (!outbox.addAll(attempts)) {
             return false;
         }
@@ -345,8 +360,13 @@ public final class NodeLink implements Call.Carrier {
 
     /** Gives up the attempts that are written and unanswered, and returns them, oldest first. */
     public List<Attempt> abandonAll() {
+        return abandon(attempt -> true);
+    }
+
+    /** As {@link #abandonAll}, for the attempts that match. */
+    public List<Attempt> abandon(Predicate<Attempt> which) {
         List<Attempt> given = new ArrayList<>(inFlight);
-        given.removeIf(Attempt::isDone);
+        given.removeIf(attempt -> attempt.isDone() || !which.test(attempt));
         given.forEach(Attempt::abandon);
         return given;
     }

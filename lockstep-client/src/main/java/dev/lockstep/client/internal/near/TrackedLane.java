@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.history.Floor;
 import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.history.KeyBuckets;
 import dev.lockstep.client.internal.history.Lineage;
 import dev.lockstep.client.internal.history.TrackingPeriod;
 import dev.lockstep.client.internal.link.CallRouter;
@@ -86,7 +87,7 @@ public final class TrackedLane implements TrackingPeriod.Shard {
     @Override
     public boolean isCovered(Floors session, TrackingPeriod.Report report) {
         Floor floor = session.of(shard.history);
-        return floor.isCoveredBy(report, floor.allKeys());
+        return floor.isCoveredBy(report, KeyBuckets.ALL);
     }
 
     /** Sends a read; false if the lane has no usable link. */
@@ -95,7 +96,7 @@ public final class TrackedLane implements TrackingPeriod.Shard {
         if (to == null || shard.history.isRepairing()) {
             return false;
         }
-        if (call.floor(shard.history).unknown(call.bucket) != null) {
+        if (call.floor(shard.history).unknown(call.buckets) != null) {
             primary.demand(); // no kept value can serve this session until the position is known
         }
         return to.send(call);

@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Holds back the calls of one connection or batch that would otherwise overtake an earlier one. Thread-safe.
  *
- * <p>Calls keep their order only within a lane. So a call of a pipeline waits until the calls in another lane have ended. Any call
- * waits while a server is asked which lane an earlier one needs.
+ * <p>Calls keep their order only within a lane. So a call of a pipeline waits until the calls in another lane have ended. While a
+ * server is asked which lane a call needs, later calls wait too, except for other threads' reads from replicas.
  */
 final class CallQueue {
 
@@ -51,6 +51,9 @@ final class CallQueue {
 
     @GuardedBy("this")
     private boolean releasing;
+
+    @GuardedBy("this")
+    private @Nullable Thread lastReleasedThread;
 
     /** Written under the lock. False only while nothing waits and no call of a pipeline runs. */
     private volatile boolean busy;
@@ -110,11 +113,21 @@ final class CallQueue {
     }
 
     private synchronized boolean startsAtOnce(Turn turn) {
-        boolean now = waiting.isEmpty() && !releasing && mayStart(turn);
+        boolean now = mayStart(turn) && ((waiting.isEmpty() && !releasing) || mayOvertake(turn));
         if (now) {
             start(turn);
         }
         return now;
+    }
+
+    /** A look-up needs a primary, so it can last for a whole failover. */
+    @GuardedBy("this")
+    private boolean mayOvertake(Turn turn) {
+        return !turn.pipelined
+                && turn.isForReplicas()
+                && !(releasing && turn.thread.equals(lastReleasedThread))
+                && waiting.stream()
+                        .noneMatch(other -> !other.ended && (other.pipelined || other.thread.equals(turn.thread)));
     }
 
     @GuardedBy("this")
@@ -177,6 +190,7 @@ final class CallQueue {
             return null;
         }
         Turn turn = waiting.remove();
+        lastReleasedThread = turn.thread;
         start(turn);
         return turn;
     }
@@ -188,6 +202,7 @@ final class CallQueue {
         final Request request;
         final CompletableFuture<CommandTraits> traits;
         final boolean pipelined;
+        final Thread thread = Thread.currentThread();
         CommandPath path;
 
         /** Keeps the command's deadline while it waits; null if it never waited. */
@@ -205,6 +220,7 @@ final class CallQueue {
                 CompletableFuture<CommandTraits> traits,
                 boolean pipelined) {
             this.command = new WatchedCommand<>(command, this::end);
+
             this.path = path;
             this.request = request;
             this.traits = traits;

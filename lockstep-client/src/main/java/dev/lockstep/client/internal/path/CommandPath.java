@@ -183,9 +183,7 @@ public final class CommandPath {
     private Call call(RedisCommand<?, ?, ?> command, Request request, CommandTraits traits, int slot, long now) {
         Call call = new Call(command, request, traits, slot, core.keyTimeouts.limit(policy, command, request), now);
         call.decodesSafely = safeCodec;
-        if (caller != null) {
-            call.caller = caller;
-        }
+        call.caller = caller != null ? caller : core.environment.scheduler().currentThread();
 
         return call;
     }

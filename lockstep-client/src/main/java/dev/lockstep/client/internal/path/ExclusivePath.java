@@ -10,7 +10,6 @@ import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.OwnCommand;
 import dev.lockstep.client.internal.command.Redirect;
 import dev.lockstep.client.internal.command.Request;
-import dev.lockstep.client.internal.history.Floor;
 import dev.lockstep.client.internal.history.Mark;
 import dev.lockstep.client.internal.link.LinkIdentity;
 import dev.lockstep.client.internal.link.LinkOpener;
@@ -426,24 +425,22 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
         }
         call.takeFence();
         Mark mark = shard.primary.nowOn(identity.process());
+        List<Call> executed = entry.executes == null ? List.of(call) : List.copyOf(entry.executes.calls);
         if (mark == null) {
             call.floor(shard.history).lose(); // the node that executed the call is no longer the primary
         } else {
-            Floor floor = call.floor(shard.history);
-            floor.raise(floor.allKeys(), mark);
+            executed.forEach(each -> call.floor(shard.history).raise(each.buckets, mark));
         }
         if (entry.executes != null && error == null && !reply.reply().isDiscarded()) {
             journal(entry.executes, reply.reply().elements(), mark);
-            policy.floors().wrote(call.traits, call.request, mark, shard.history);
+            executed.forEach(each -> policy.floors().wrote(each.buckets, mark, shard.history));
         } else if (call.mayHaveWritten(error)) {
-            if (!call.foundKeyTaken(reply.reply().isBare())) {
+            if (!call.foundKeyTaken(reply.reply()::isBare)) {
                 shard.losses.wrote(call, mark);
             }
-            policy.floors().wrote(call.traits, call.request, mark, shard.history);
+            policy.floors().wrote(call.buckets, mark, shard.history);
         }
-        boolean writes = entry.executes == null
-                ? call.isWrite()
-                : entry.executes.calls.stream().anyMatch(Call::isWrite);
+        boolean writes = executed.stream().anyMatch(Call::isWrite);
         if (hasHistory && call.isDurable() && error == null && writes) {
             pending.remove(entry); // the write is executed, so a loss of the connection must not fail it
             shard.hurry();
@@ -460,7 +457,7 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
             Call call = calls.get(i);
             Recording.Element reply =
                     replies.size() == calls.size() ? replies.get(i) : new Recording.Element(null, false);
-            if (call.mayHaveWritten(call.meaningOf(reply.error())) && !call.foundKeyTaken(reply.nilOrZero())) {
+            if (call.mayHaveWritten(call.meaningOf(reply.error())) && !call.foundKeyTaken(reply::nilOrZero)) {
                 shard.losses.wrote(call, mark);
             }
         }

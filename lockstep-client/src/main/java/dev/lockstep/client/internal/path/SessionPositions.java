@@ -3,6 +3,8 @@ package dev.lockstep.client.internal.path;
 import dev.lockstep.client.StaleReadException;
 import dev.lockstep.client.internal.history.Floor;
 import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.history.KeyBuckets;
+import dev.lockstep.client.internal.history.Lineage;
 import dev.lockstep.client.internal.history.Mark;
 import dev.lockstep.client.internal.route.Routes;
 import dev.lockstep.client.internal.route.ShardRoute;
@@ -16,12 +18,19 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
-/** Turns a session's floors into the positions of a token, and back. */
-public record SessionPositions(ClientCore core, Floors floors) {
+/**
+ * Turns a session's floors into the positions of a token, and back. Neither asks a shard of a cluster that the session does not use.
+ *
+ * @param slotVersion the {@link Routes#slotVersion} when the session began
+ */
+public record SessionPositions(ClientCore core, Floors floors, int slotVersion) {
     /* A position is valid only for the slots that its shard had at that time, and the shard's label stands for these slots.
-     * If no shard here has that label, slots have moved, or one of the two processes does not know yet that they have. The
-     * session then requires the shard's present position, which includes all that came with any slot. Whatever its label, a
-     * position that a failover has cut off causes a rollback. */
+     * If no shard here has that label, slots have moved, or one of the two processes does not know yet that they have. A
+     * shard without a matching entry then requires its current position, which includes all that came with any slot. Whatever its
+     * label, a position that a failover has cut off causes a rollback.
+     *
+     * If no slot has moved, the entry OTHERS_UNSEEN lifts that requirement. Earlier releases take it for an unmatched label, and
+     * report a rollback unless its position belongs to a shard without an entry. So it names offset 0 of such a shard. */
 
     /**
      * What the session has seen, by the labels of the shards. Waits for positions that a primary has not reported yet.
@@ -30,6 +39,8 @@ public record SessionPositions(ClientCore core, Floors floors) {
      */
     public Map<String, Position> seen() {
         Map<String, Position> seen = new LinkedHashMap<>();
+        Position ofUnseenShard = null;
+        boolean complete = true;
         for (ShardRoute shard : core.routes.all()) {
             if (shard.history.isAbsent()) {
                 continue;
@@ -37,22 +48,46 @@ public record SessionPositions(ClientCore core, Floors floors) {
             // The label comes first, since the position must cover what came with the label's slots.
             String label = core.routes.label(shard);
             Floor floor = floors.of(shard.history);
-            for (Mark mark = floor.unknown(floor.allKeys());
-                    mark != null && !shard.history.isAbsent();
-                    mark = floor.unknown(floor.allKeys())) {
-                await(shard, mark);
+            boolean mayWait = !core.routes.sharded() || floor.hasUsedPrimary();
+            if (mayWait) {
+                awaitFloor(shard, floor);
             }
-            Position position = floor.known(floor.allKeys());
+            boolean sufficient = mayWait || floor.unknown(KeyBuckets.ALL) == null;
+            Position position = floor.known(KeyBuckets.ALL);
             Mark arrival = shard.history.arrival();
             if (position != null && arrival != null) {
-                await(shard, arrival);
-                position = shard.history.further(position, arrival.position());
+                if (mayWait) {
+                    await(shard, arrival);
+                }
+                Position arrived = arrival.position();
+                sufficient &= arrived != null;
+                position = shard.history.further(position, arrived);
             }
+            complete &= sufficient;
+            Lineage lineage = shard.history.lineageForReads();
             if (position != null) {
-                seen.put(label, position);
+                seen.put(sufficient ? label : SlotLabels.unmatched(position), position);
+            } else if (lineage != null) {
+                ofUnseenShard = new Position(lineage.history(), 0);
             }
         }
+        if (complete && ofUnseenShard != null && !seen.isEmpty() && core.routes.areSlotsUnchangedSince(slotVersion)) {
+            seen.put(SlotLabels.OTHERS_UNSEEN, ofUnseenShard);
+        }
         return seen;
+    }
+
+    private void awaitFloor(ShardRoute shard, Floor floor) {
+        while (!shard.history.isAbsent()) {
+            if (floor.requiresCurrentPosition()) {
+                floor.checkToken(shard.primary::now);
+            }
+            Mark unknown = floor.unknown(KeyBuckets.ALL);
+            if (unknown == null) {
+                return;
+            }
+            await(shard, unknown);
+        }
     }
 
     private void await(ShardRoute shard, Mark mark) {
@@ -78,41 +113,44 @@ public record SessionPositions(ClientCore core, Floors floors) {
             // Without a topology, the client cannot tell what has survived
             core.environment.topology().awaitPrimary();
         }
+        Map<ShardRoute, String> labels = new LinkedHashMap<>();
+        routes.all().forEach(shard -> labels.put(shard, routes.label(shard)));
+        Map<String, Position> foreign = new LinkedHashMap<>(seen);
+        labels.values().forEach(foreign::remove);
+        boolean othersUnseen = foreign.remove(SlotLabels.OTHERS_UNSEEN) != null && foreign.isEmpty();
         List<ShardRoute> unmatched = new ArrayList<>();
-        for (ShardRoute shard : routes.all()) {
-            Position position = seen.get(routes.label(shard));
-            Floor floor = floors.of(shard.history);
+        labels.forEach((shard, label) -> {
+            Position position = seen.get(label);
             if (shard.history.isAbsent()) {
-                floor.raise(floor.allKeys(), shard.primary.now()); // a near cache must read again
+                floors.of(shard.history).raise(KeyBuckets.ALL, shard.primary.now()); // a near cache must read again
             } else if (position != null) {
-                raise(floor, position, shard);
-            } else if (routes.sharded()) {
-                floor.raise(floor.allKeys(), shard.primary.now());
+                raise(position, shard);
+            } else if (routes.sharded() && !othersUnseen) {
+                floors.of(shard.history).deferTokenCheck(true, core.now());
                 unmatched.add(shard);
             }
-        }
-        List<String> labels = routes.all().stream().map(routes::label).toList();
-        seen.forEach((label, position) -> {
-            if (!unmatched.isEmpty() && !labels.contains(label)) {
-                watchOrReport(position, unmatched);
-            }
         });
+        if (!unmatched.isEmpty()) {
+            foreign.values().forEach(position -> watchOrReport(position, unmatched));
+        }
     }
 
-    /** No true position is beyond the primary's present one, so a forged token can require no more than that. */
-    private static void raise(Floor floor, Position position, ShardRoute shard) {
-        if (shard.history.samples().reach(position, shard.history.lineage())) {
-            floor.raise(0, position);
-            return;
+    private void raise(Position position, ShardRoute shard) {
+        Floor floor = floors.of(shard.history);
+        Lineage verified = shard.history.lineage();
+        Lineage forReads = shard.history.lineageForReads();
+        // The position may come from a primary that this client does not know yet.
+        boolean isUnknown = verified != null
+                ? verified.fate(position) == Fate.UNKNOWN
+                : forReads == null || !forReads.survives(position);
+        if (isUnknown) {
+            floor.deferTokenCheck(true, core.now());
         }
-        Mark now = shard.primary.now();
-        shard.primary.demand();
-        if (shard.history.fate(position) == Fate.UNKNOWN) {
-            floor.raise(0, now); // the position may come from a primary that this client does not know yet
-        }
-        floor.raise(0, position);
+        floor.raise(KeyBuckets.ALL, position);
         floor.rebase();
-        now.whenSettled(() -> floor.limit(0, position, now.position()));
+        if (!shard.history.samples().reach(position, verified)) {
+            floor.deferTokenCheck(false, core.now());
+        }
     }
 
     /** Finds the shard of a position whose label fits none. A later failover of that shard may still lose the position. */
@@ -121,7 +159,7 @@ public record SessionPositions(ClientCore core, Floors floors) {
         for (ShardRoute shard : shards) {
             Fate fate = shard.history.fate(position);
             if (fate == Fate.SURVIVED) {
-                raise(floors.of(shard.history), position, shard);
+                raise(position, shard);
                 return;
             }
             blamed = fate == Fate.LOST ? shard : blamed;

@@ -8,7 +8,6 @@ import dev.lockstep.client.internal.call.HeldBounds;
 import dev.lockstep.client.internal.call.HeldCalls;
 import dev.lockstep.client.internal.history.Mark;
 import dev.lockstep.client.internal.link.Attempt;
-import dev.lockstep.client.internal.link.CallRouter;
 import dev.lockstep.client.internal.link.Fence;
 import dev.lockstep.client.internal.link.Landing;
 import dev.lockstep.client.internal.link.LinkIdentity;
@@ -49,23 +48,8 @@ public final class PrimaryLane {
     /** How long calls wait after a proxy has had no server for one. */
     private static final long PROXY_PAUSE = TimeUnit.MILLISECONDS.toNanos(100);
 
-    /** The shard that the lane belongs to. */
-    public interface Owner extends CallRouter {
-        /** Takes a report of the primary. See {@code ShardHistory.follow}. */
-        void follow(@Nullable ReplicationInfo previous, ReplicationInfo info);
-
-        /** Takes a new link before any call does. The mark covers everything that its server has executed. */
-        void movedTo(NodeLink link, Mark afterwards);
-
-        /** Sends the deletions that must come before the held calls; true if none is left. Runs under the lane's lock. */
-        boolean repairOn(NodeLink link);
-
-        /** Whether the node belongs to this shard. */
-        boolean has(NodeAddress node);
-    }
-
     private final ShardContext shard;
-    private final Owner owner;
+    private final PrimaryLaneOwner owner;
     private final Fence fence = new Fence();
     private final HeldCalls held;
 
@@ -102,7 +86,7 @@ public final class PrimaryLane {
     @GuardedBy("this")
     private long holdingSince;
 
-    public PrimaryLane(ShardContext shard, Owner owner, Limits limits) {
+    public PrimaryLane(ShardContext shard, PrimaryLaneOwner owner, Limits limits) {
         this.shard = shard;
         this.owner = owner;
         this.opener = new PrimaryOpener(shard, fence, last, this::failRepeatedWrites);
@@ -273,6 +257,11 @@ public final class PrimaryLane {
     /** Takes these held calls out, in order. Null while there is a link, from which earlier calls may still come back. */
     public synchronized @Nullable List<Call> takeHeld(Predicate<Call> which) {
         return link == null ? held.remove(which) : null;
+    }
+
+    /** Takes these held calls out. Only for calls that have no order to keep. */
+    public synchronized List<Call> removeHeld(Predicate<Call> which) {
+        return held.remove(which);
     }
 
     /** The link, if it answers or redirects each call in turn; null if there is none, or if the lane keeps calls back. */

@@ -50,7 +50,7 @@ final class PrimaryTraffic implements NodeLink.Traffic, Attempt.Own {
 
     private final PrimaryLane lane;
     private final ShardContext shard;
-    private final PrimaryLane.Owner owner;
+    private final PrimaryLaneOwner owner;
     private final HistoryCheck histories;
     private final HalfOpenCheck halfOpen;
 
@@ -85,7 +85,7 @@ final class PrimaryTraffic implements NodeLink.Traffic, Attempt.Own {
      *
      * @param epoch greater than that of every earlier link of the lane
      */
-    PrimaryTraffic(PrimaryLane lane, ShardContext shard, PrimaryLane.Owner owner, long epoch) {
+    PrimaryTraffic(PrimaryLane lane, ShardContext shard, PrimaryLaneOwner owner, long epoch) {
         this.lane = lane;
         this.shard = shard;
         this.owner = owner;
@@ -311,7 +311,7 @@ final class PrimaryTraffic implements NodeLink.Traffic, Attempt.Own {
         Mark mark = attempt.mark;
         if (redirect.kind() == Redirect.Kind.ASK && mark != null) {
             // The key has left this shard. A replica that still has it must not answer the session.
-            call.floor(shard.history).raise(call.bucket, mark);
+            call.floor(shard.history).raise(call.buckets, mark);
         }
         owner.redirected(call, redirect);
     }
@@ -387,6 +387,7 @@ final class PrimaryTraffic implements NodeLink.Traffic, Attempt.Own {
     @Override
     public void silent(NodeLink link, long forNanos) {
         lane.silent(link, forNanos, halfOpen.isDropped(link, forNanos));
+        owner.primaryUnavailable(link);
     }
 
     @Override
@@ -401,5 +402,6 @@ final class PrimaryTraffic implements NodeLink.Traffic, Attempt.Own {
         halfOpen.end();
         answer(histories.lost());
         lane.lost(link, this, open);
+        owner.primaryUnavailable(link);
     }
 }

@@ -3,6 +3,7 @@ package dev.lockstep.client.internal.replica;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.ReplicaEvent;
 import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.command.OwnCommand;
 import dev.lockstep.client.internal.history.Lineage;
 import dev.lockstep.client.internal.link.Landing;
 import dev.lockstep.client.internal.link.NodeLink;
@@ -15,6 +16,8 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
+import dev.lockstep.topology.internal.InfoText;
+import io.lettuce.core.protocol.CommandType;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -44,6 +47,8 @@ final class ReplicaLane {
     private final AtomicBoolean pursued = new AtomicBoolean();
     private volatile @Nullable Position lastPosition;
     private volatile int inVain;
+    private volatile @Nullable String zone;
+    private volatile long roundTripNanos = Long.MAX_VALUE;
 
     @GuardedBy("this")
     private @Nullable NodeLink link;
@@ -85,7 +90,7 @@ final class ReplicaLane {
                 && !known.position().equals(stuckAt)) {
             return true;
         }
-        probe();
+        probe(PROBE_INTERVAL);
         return false;
     }
 
@@ -180,11 +185,43 @@ final class ReplicaLane {
         replicas.owner.replicasChanged();
     }
 
-    private void probe() {
+    /** Reads may be held for a whole failover, so this backs off while the replica does not advance. */
+    void probeForHeldRead() {
+        probe(Math.max(PROBE_INTERVAL, shard.questionPause(QUESTIONS, inVain)));
+    }
+
+    /** Asks for the availability zone, and times the round trip, if the preference depends on either. */
+    void measure() {
+        NodeLink to = usable;
+        if (to != null && replicas.preference.needsMeasurements()) {
+            to.send(OwnCommand.text(CommandType.INFO, "server"), reply -> {
+                @Nullable Object text = reply.getOutput().get();
+                zone = text == null ? null : new InfoText(text.toString()).field("availability_zone");
+                // A pause only ever adds time, so the estimate falls at once and rises slowly.
+                long sample = shard.scheduler.now() - reply.sentAt;
+                long before = roundTripNanos;
+                roundTripNanos = sample <= before ? sample : Math.min(sample, 2 * before + 1);
+                replicas.updatePreferred();
+            });
+        }
+    }
+
+    /** Null if the server names none, or was not asked. */
+    @Nullable
+    String zone() {
+        return zone;
+    }
+
+    /** {@link Long#MAX_VALUE} if the replica does not answer, or was not measured. */
+    long roundTripNanos() {
+        return isUsable() ? roundTripNanos : Long.MAX_VALUE;
+    }
+
+    private void probe(long minIntervalNanos) {
         NodeLink to = usable;
         ReplicaTraffic of = traffic;
         long now = shard.scheduler.now();
-        if (to != null && of != null && now - probedAt > PROBE_INTERVAL) {
+        if (to != null && of != null && now - probedAt > minIntervalNanos) {
             probedAt = now; // two threads may both probe, which does no harm
             of.probe(to);
         }
@@ -294,6 +331,7 @@ final class ReplicaLane {
     private void up(NodeLink from) {
         replicas.owner.replicasChanged();
         report(from, true);
+        measure();
     }
 
     private void report(NodeLink from, boolean up) {

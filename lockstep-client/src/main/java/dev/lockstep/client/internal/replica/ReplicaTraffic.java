@@ -30,7 +30,8 @@ final class ReplicaTraffic implements NodeLink.Traffic, Attempt.Own {
      * show less. The replies wait for this INFO, which arrives right behind them.
      *
      * In a Redis Cluster the key may have left with a moving slot. A fresh replica then has nothing, and unlike its primary it
-     * sends no redirect. So the client asks the primary whenever a missing key would have got the same reply. */
+     * sends no redirect. So the client asks the primary whenever a missing key would have got the same reply. While that primary is
+     * down, the reply counts if no other shard owns or imports the slot. */
 
     /** Reads that were written together. */
     private static final class Batch {
@@ -84,7 +85,7 @@ final class ReplicaTraffic implements NodeLink.Traffic, Attempt.Own {
         boolean enough = true;
         ReplicationInfo last = known;
         Position soFar = last == null ? null : last.position();
-        Lineage lineage = shard.history.lineage();
+        Lineage lineage = shard.history.lineageForReads();
         for (Attempt attempt : sending) {
             Call call = attempt.call;
             if (call != null && hasPromise(call)) {
@@ -149,19 +150,37 @@ final class ReplicaTraffic implements NodeLink.Traffic, Attempt.Own {
     private void judge(Batch batch, @Nullable Position atMost) {
         for (Attempt attempt : batch.answered) {
             Call call = Objects.requireNonNull(attempt.call);
-            boolean fresh = isFresh(shard.history.lineage(), batch.atLeast, atMost, call.required);
+            boolean fresh = isFresh(shard.history.lineageForReads(), batch.atLeast, atMost, call.required);
             lane.answered(fresh);
-            if (fresh && shard.slotsMove && attempt.isBare()) {
-                toPrimary(call);
-            } else if (fresh) {
-                attempt.seen = atMost;
-                shard.counters.replicaReads.increment();
-                replicas.owner.answer(attempt, call);
-            } else {
+            attempt.seen = atMost;
+            if (!fresh) {
                 shard.counters.staleAnswers.increment();
                 replicas.again(call);
+            } else if (shard.slotsMove && (attempt.isBare() || replicas.hidesMigratedKeys(call))) {
+                ruleOutMigration(attempt, call);
+            } else {
+                answer(attempt, call);
             }
         }
+    }
+
+    private void ruleOutMigration(Attempt attempt, Call call) {
+        if (!replicas.isPrimaryDown()) {
+            toPrimary(call);
+            return;
+        }
+        replicas.owner.checkSlotOwnership(call, onlyHere -> {
+            if (onlyHere && replicas.isPrimaryDown() && !replicas.owner.hasLeft(call)) {
+                answer(attempt, call);
+            } else {
+                toPrimary(call);
+            }
+        });
+    }
+
+    private void answer(Attempt attempt, Call call) {
+        shard.counters.replicaReads.increment();
+        replicas.owner.answer(attempt, call);
     }
 
     /** Whether the replica stayed in one history, showed nothing outside the lineage, and had reached the required position. */

@@ -3,10 +3,12 @@ package dev.lockstep.client.internal.replica;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.Freshness;
+import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.history.Floors;
 import dev.lockstep.client.internal.history.Lineage;
 import dev.lockstep.client.internal.history.Mark;
 import dev.lockstep.client.internal.link.CallRouter;
+import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.client.internal.primary.PrimaryLane;
 import dev.lockstep.client.internal.runtime.Backoff;
@@ -15,12 +17,15 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
+import io.lettuce.core.protocol.CommandType;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** The replicas of a shard, and the search for one that may answer a read. Thread-safe. */
@@ -31,7 +36,9 @@ public final class Replicas {
      *
      * A replica cannot catch up while its replication link is down, or while its history is outside the lineage (a former primary that
      * does not follow the new one yet). The same is assumed if its offset has not moved since a read waited for it in vain. Reads do
-     * not wait for such a replica. The lane probes it, until it has moved. */
+     * not wait for such a replica. The lane probes it, until it has moved.
+     *
+     * A read that has gone to the primary comes back if that is unavailable (ReadRerouter). */
 
     private static final Backoff PAUSE = new Backoff(250, 10_000, TimeUnit.MICROSECONDS);
 
@@ -39,16 +46,22 @@ public final class Replicas {
     public interface Owner extends CallRouter {
         /** A replica has reported its position, or has come or gone. */
         void replicasChanged();
+
+        /** Finds out whether no other shard owns or imports the read's slot. */
+        void checkSlotOwnership(Call read, Consumer<Boolean> onResult);
     }
 
     final Owner owner;
     private final ShardContext shard;
     private final PrimaryLane primary;
     private final Sampler sampler;
+    private final ReadRerouter rerouter;
+    final ReplicaPreference preference;
     private final Acknowledgements acknowledgements;
     private final ListedReplicas listed;
     private final AtomicInteger turn = new AtomicInteger();
     private volatile List<ReplicaLane> lanes = List.of();
+    private volatile List<ReplicaLane> preferred = List.of();
     private volatile List<Node> nodes = List.of();
 
     @GuardedBy("this")
@@ -56,10 +69,13 @@ public final class Replicas {
 
     private final long patienceNanos;
 
-    public Replicas(ShardContext shard, PrimaryLane primary, Owner owner, long patienceNanos) {
+    public Replicas(
+            ShardContext shard, PrimaryLane primary, Owner owner, long patienceNanos, ReplicaPreference preference) {
         this.primary = primary;
         this.owner = owner;
         this.sampler = new Sampler(shard.scheduler, primary);
+        this.rerouter = new ReadRerouter(shard.scheduler, primary, this);
+        this.preference = preference;
         this.shard = shard;
         this.acknowledgements = new Acknowledgements(shard, primary, this::acknowledged);
         this.listed = new ListedReplicas(shard, acknowledgements::ask);
@@ -88,6 +104,16 @@ public final class Replicas {
         }
         listed.are(now);
         gone.forEach(ReplicaLane::close);
+        updatePreferred();
+    }
+
+    synchronized void updatePreferred() {
+        preferred = preference.select(lanes);
+    }
+
+    /** Measures what the preference depends on. To be called once a second. */
+    public void measure() {
+        lanes.forEach(ReplicaLane::measure);
     }
 
     /** Takes a report of the primary, which lists its replicas. Returns whether the copies have changed by it. */
@@ -131,6 +157,11 @@ public final class Replicas {
         return byAddress.containsKey(node);
     }
 
+    /** As {@link #has}, but also for a node that has never answered. */
+    public boolean isListed(NodeAddress address) {
+        return nodes.stream().anyMatch(node -> node.address().equals(address));
+    }
+
     /**
      * One replica, and the offset that it has reported.
      *
@@ -166,40 +197,120 @@ public final class Replicas {
         });
     }
 
-    /** Finds a node for the read. */
+    /** Whether the call is a read that its view allows a replica to answer. */
+    public boolean accepts(Call call) {
+        return call.policy.readsReplicas()
+                && call.traits.access() == CommandTraits.Access.READ
+                && !shard.history.isAbsent()
+                && (!shard.slotsMove || call.slot >= 0);
+    }
+
+    /** If a slot can move, a replica's reply about several keys does not show whether one of them has left. MGET is the exception. */
+    boolean hidesMigratedKeys(Call call) {
+        return shard.slotsMove && !call.traits.singleKey() && call.command.getType() != CommandType.MGET;
+    }
+
+    /** Whether neither the lane nor the topology's probes reach the primary. */
+    boolean isPrimaryDown() {
+        NodeAddress target = primary.target();
+        return primary.address() == null && (target == null || !shard.answersAsPrimary(target));
+    }
+
+    /** Finds a node for a read that it {@link #accepts}. */
     public void submit(Call call) {
-        switch (call.policy.freshness().level()) {
-            case ANY -> askAny(call);
-            case BOUNDED -> bounded(call);
-            default -> session(call);
-        }
-    }
-
-    private void session(Call call) {
-        Floors seen = call.policy.floors();
-        Mark unknown = seen.unknown(call.bucket, call.traits, call.request, shard.history);
-        if (unknown != null) {
-            unknownYet(call, unknown);
-        } else {
-            require(call, seen.known(call.bucket, call.traits, call.request, shard.history));
-        }
-    }
-
-    /** Requires the replica to have reached the policy's position, and the shard's last arrival of a slot or repair. */
-    private void require(Call call, @Nullable Position required) {
-        if (shard.history.isRepairing()) {
+        Freshness freshness = call.policy.freshness();
+        if (freshness.prefersPrimary() && primary.address() != null) {
+            // If the primary dies before it has reported a reply's position, no replica may serve that key.
+            primary.demand();
             askPrimary(call);
-            return;
+        } else if (hidesMigratedKeys(call) && !isPrimaryDown()) {
+            askPrimary(call);
+        } else if (freshness.level() == Freshness.Level.ANY) {
+            askAny(call);
+        } else if (freshness.level() == Freshness.Level.BOUNDED) {
+            bounded(call);
+        } else {
+            askFresh(call);
+        }
+    }
+
+    private void askFresh(Call call) {
+        Mark unknown = resolveRequired(call);
+        if (unknown == null) {
+            ask(call);
+        } else {
+            unknownYet(call, unknown);
+        }
+    }
+
+    /**
+     * Sets the position that the read requires: that of its policy, and the shard's last arrival of a slot or repair.
+     *
+     * @return null, or else the mark whose position must be known first
+     */
+    private @Nullable Mark resolveRequired(Call call) {
+        Position required;
+        if (call.policy.freshness().level() == Freshness.Level.BOUNDED) {
+            required = sampleFor(call);
+            if (required == null) {
+                return Mark.UNKNOWN;
+            }
+        } else {
+            Floors seen = call.policy.floors();
+            Mark unknown = seen.unknown(call.buckets, shard.history);
+            if (unknown != null) {
+                return unknown;
+            }
+            required = seen.known(call.buckets, shard.history);
+        }
+        if (shard.history.isRepairing()) {
+            return Mark.UNKNOWN;
         }
         Mark arrival = shard.history.arrival();
-        if (arrival == null) {
-            call.required = required;
-            ask(call);
-        } else if (arrival.position() == null) {
-            unknownYet(call, arrival);
+        if (arrival != null && arrival.position() == null) {
+            return arrival;
+        }
+        call.required = arrival == null ? required : shard.history.further(required, arrival.position());
+        return null;
+    }
+
+    private @Nullable Position sampleFor(Call call) {
+        return shard.history
+                .samples()
+                .covering(call.invokedAt - call.policy.freshness().bound().toNanos());
+    }
+
+    /** Whether a replica is known to be fresh enough for the read. Probes those that are not. */
+    boolean hasFreshReplica(Call call) {
+        if (call.followsPendingWrite()) {
+            return false;
+        }
+        if (call.policy.freshness().level() == Freshness.Level.ANY) {
+            return lanes.stream().anyMatch(lane -> lane.isUsable() && !lane.isStranger());
+        }
+        Lineage lineage = shard.history.lineageForReads();
+        if (lineage == null || resolveRequired(call) != null) {
+            return false;
+        }
+        boolean found = lanes.stream().anyMatch(lane -> lane.isFresh(call.required, lineage));
+        if (!found) {
+            lanes.forEach(ReplicaLane::probeForHeldRead);
+        }
+        return found;
+    }
+
+    /** The primary's link is silent or lost. Runs on its event loop. */
+    public void primaryUnavailable(NodeLink link) {
+        rerouter.rerouteSent(link);
+        rerouter.watchHeld();
+    }
+
+    void reroute(Call call) {
+        call.takeBack();
+        if (owner.hasLeft(call)) {
+            owner.passOn(call);
         } else {
-            call.required = shard.history.further(required, arrival.position());
-            ask(call);
+            submit(call);
         }
     }
 
@@ -223,11 +334,9 @@ public final class Replicas {
     }
 
     private void bounded(Call call) {
-        long bound = call.policy.freshness().bound().toNanos();
-        sampler.wanted(bound);
-        Position covering = shard.history.samples().covering(call.invokedAt - bound);
-        if (covering != null) {
-            require(call, covering);
+        sampler.wanted(call.policy.freshness().bound().toNanos());
+        if (sampleFor(call) != null) {
+            askFresh(call);
         } else if (call.policy.waitForReplica() && primary.address() != null) {
             shard.history.samples().whenNext(() -> {
                 if (!call.isDone()) {
@@ -242,9 +351,13 @@ public final class Replicas {
     /** Sends the read to a replica that is known to be fresh, or else to one that may be. */
     private void ask(Call call) {
         List<ReplicaLane> now = lanes;
-        Lineage lineage = shard.history.lineage();
+        Lineage lineage = shard.history.lineageForReads();
+        if (lineage != null
+                && askPreferred(call, lane -> lane.isFresh(call.required, lineage) || lane.mayCatchUp(lineage))) {
+            return;
+        }
         int start = now.isEmpty() ? 0 : Math.floorMod(turn.getAndIncrement(), now.size());
-        boolean keepsAsking = call.policy.waitForReplica() || call.replicasTried == 0;
+        boolean keepsAsking = call.policy.waitForReplica() || call.replicasTried <= (preferred.isEmpty() ? 0 : 1);
         ReplicaLane maybe = null;
         ReplicaLane lastResort = null;
         for (int i = 0; i < now.size() && lineage != null; i++) {
@@ -273,6 +386,22 @@ public final class Replicas {
         }
     }
 
+    /** Gives the read's first try to a preferred replica; false if none takes it. */
+    private boolean askPreferred(Call call, Predicate<ReplicaLane> isSuitable) {
+        return call.replicasTried == 0 && askInTurn(preferred, call, isSuitable);
+    }
+
+    private boolean askInTurn(List<ReplicaLane> candidates, Call call, Predicate<ReplicaLane> isSuitable) {
+        int start = candidates.size() < 2 ? 0 : Math.floorMod(turn.getAndIncrement(), candidates.size());
+        for (int i = 0; i < candidates.size(); i++) {
+            ReplicaLane lane = candidates.get((start + i) % candidates.size());
+            if (isSuitable.test(lane) && lane.send(call)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     /** Looks for another node, after a replica has failed to answer the read. */
     void again(Call call) {
         if (call.isDone()) {
@@ -293,7 +422,7 @@ public final class Replicas {
 
     /** No replica has reached the read's position in time. Later reads need not wait for the same replicas. */
     private void giveUpOn(Call call) {
-        Lineage lineage = shard.history.lineage();
+        Lineage lineage = shard.history.lineageForReads();
         for (ReplicaLane lane : lanes) {
             if (lineage != null && !lane.isFresh(call.required, lineage)) {
                 lane.giveUp();
@@ -303,15 +432,10 @@ public final class Replicas {
     }
 
     private void askAny(Call call) {
-        List<ReplicaLane> now = lanes;
-        int start = now.isEmpty() ? 0 : Math.floorMod(turn.getAndIncrement(), now.size());
-        for (int i = 0; i < now.size(); i++) {
-            ReplicaLane lane = now.get((start + i) % now.size());
-            if (!lane.isStranger() && lane.send(call)) {
-                return;
-            }
+        Predicate<ReplicaLane> isOurs = lane -> !lane.isStranger();
+        if (!askPreferred(call, isOurs) && !askInTurn(lanes, call, isOurs)) {
+            fallBack(call);
         }
-        fallBack(call);
     }
 
     private void fallBack(Call call) {
@@ -324,7 +448,15 @@ public final class Replicas {
             owner.passOn(call);
         } else if (!call.isDone()) {
             shard.counters.primaryReads.increment();
-            primary.submit(call);
+            submitToPrimary(call);
+        }
+    }
+
+    /** Sends the read to the primary. A replica may still answer it while the primary is unavailable. */
+    public void submitToPrimary(Call call) {
+        primary.submit(call);
+        if (primary.address() == null) {
+            rerouter.watchHeld();
         }
     }
 

@@ -137,7 +137,7 @@ final class Crossing implements CallDestination {
                 return;
             }
             if (next != from) {
-                next.history.slotArrives(next.primary.now());
+                next.slotArrives(from == null);
             }
             // Under the lock, so that no new call overtakes those that have waited.
             returned.drain(call -> pass(call, next));

@@ -10,6 +10,7 @@ import dev.lockstep.client.internal.command.Redirect;
 import dev.lockstep.client.internal.link.LinkOpener;
 import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.client.internal.near.Trackers;
+import dev.lockstep.client.internal.replica.ReplicaPreference;
 import dev.lockstep.client.internal.runtime.Backoff;
 import dev.lockstep.client.internal.runtime.Environment;
 import dev.lockstep.client.internal.runtime.Limits;
@@ -53,6 +54,8 @@ public final class Routes {
     public final Trackers trackers = new Trackers();
     /** Runs whenever the lane of a shard has a new link. */
     public volatile Runnable onNewPrimary = () -> {};
+    /** Set before the first topology. */
+    public volatile ReplicaPreference replicaPreference = ReplicaPreference.NONE;
     /** Takes the calls that were made for a single server, which has turned out to be a cluster. */
     final Consumer<Call> dispatchInCluster;
 
@@ -73,6 +76,7 @@ public final class Routes {
 
     private final Set<Crossing> crossings = ConcurrentHashMap.newKeySet();
     private final AtomicInteger changes = new AtomicInteger();
+    private final AtomicInteger evacuations = new AtomicInteger();
     private volatile AtomicIntegerArray moves = new AtomicIntegerArray(0);
     private final AtomicInteger turn = new AtomicInteger();
 
@@ -233,6 +237,16 @@ public final class Routes {
     /** How many times the slot has begun to change its owner; 0 without a Redis Cluster. */
     int moves(int slot) {
         return slot < 0 ? 0 : moves.get(slot);
+    }
+
+    /** Rises whenever slots begin to leave a shard. */
+    public int slotVersion() {
+        return evacuations.get();
+    }
+
+    /** Whether every slot has an owner, and none has left one since that {@link #slotVersion}. */
+    public boolean areSlotsUnchangedSince(int slotVersion) {
+        return crossings.isEmpty() && evacuations.get() == slotVersion;
     }
 
     /** The shard that owns the slot; null while the slot changes its owner or has none. */
@@ -415,6 +429,7 @@ public final class Routes {
 
     /** Begins the evacuation, after the crossings have taken their slots' entries in the table. */
     private void begin(ShardRoute from, Map<Integer, Crossing> made) {
+        evacuations.incrementAndGet();
         changes.incrementAndGet();
         made.keySet().forEach(moves::incrementAndGet); // before any of them can open
         await(barrier.begin(), new Evacuation(from, made));
@@ -443,6 +458,13 @@ public final class Routes {
         Crossing crossing = new Crossing(slot, from, this, "no shard covers it");
         crossings.add(crossing);
         return crossing;
+    }
+
+    /** Takes the replicas of a single shard that has had no primary yet. */
+    public synchronized void followUnverified(Topology topology) {
+        if (!closed && followed <= 0 && !hasSlots()) {
+            topology.shards().forEach(only()::follow);
+        }
     }
 
     /** Takes a new topology. Makes routes for new shards, and crossings for slots that have another owner. */

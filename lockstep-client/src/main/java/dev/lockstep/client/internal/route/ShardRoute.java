@@ -17,23 +17,28 @@ import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.client.internal.near.TrackedLane;
 import dev.lockstep.client.internal.primary.BlockingLane;
 import dev.lockstep.client.internal.primary.PrimaryLane;
+import dev.lockstep.client.internal.primary.PrimaryLaneOwner;
 import dev.lockstep.client.internal.replica.Replicas;
 import dev.lockstep.client.internal.runtime.Limits;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
 import io.lettuce.core.protocol.CommandType;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** One shard as a call sees it. The route chooses a lane for the call, and notes what the reply shows before the caller gets it. Thread-safe. */
-public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Replicas.Owner, TrackedLane.Owner {
+public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Replicas.Owner, TrackedLane.Owner {
 
     /** Proxies close idle connections, often after 30 s, and load balancers drop them without a word. */
     private static final int BEATS_PER_KEEP_ALIVE = 10;
@@ -76,7 +81,7 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
         this.history = context.history;
         this.primary = new PrimaryLane(context, this, limits);
         this.replicas =
-                new Replicas(context, primary, this, limits.replicaPatience().toNanos());
+                new Replicas(context, primary, this, limits.replicaPatience().toNanos(), routes.replicaPreference);
         this.tracked = new TrackedLane(context, primary, this, routes.trackers);
         this.blocking = new BlockingLane(context, primary, this);
         this.commit = new GroupCommit(history, replicas::copies, context.counters);
@@ -90,38 +95,38 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
     @Override
     public void submit(Call call) {
         CommandTraits traits = call.traits;
-        Floor floor = call.floor(history);
         call.goesTo(this);
         if (traits.access() == CommandTraits.Access.SCAN) {
             routes.scans.continues(call, name());
         } else if (call.command.getType() == CommandType.SCRIPT) {
             routes.scripts.seen(call);
         }
-        boolean readsReplicas = call.policy.readsReplicas();
-        if (readsReplicas) {
-            call.policy.floors().wantPositions();
-        }
-        if (readsReplicas && !traits.isRead()) {
-            call.orderReadsBehindOn(floor);
-        }
         if (traits.blocks(call.request)) {
-            blocking.submit(call);
-        } else if (!readsReplicas || floor.hasUnansweredWrites(call.bucket)) {
+            blocking.submit(call); // later calls may overtake it
+        } else if (!call.policy.readsReplicas()) {
             primary.submit(call);
-        } else if (call.keep != null && tracked.send(call)) {
-            return;
-        } else if (isForReplicas(call)) {
-            replicas.submit(call);
+        } else if (traits.isRead()) {
+            submitRead(call);
         } else {
+            call.countAsPendingWrite();
             primary.submit(call);
         }
     }
 
-    /** If a slot can move, a replica's reply about several keys does not show whether one of them has left. MGET is the exception. */
-    private boolean isForReplicas(Call call) {
-        return call.traits.access() == CommandTraits.Access.READ
-                && !history.isAbsent()
-                && (!context.slotsMove || call.traits.singleKey() || call.command.getType() == CommandType.MGET);
+    private void submitRead(Call call) {
+        Floor floor = call.floor(history);
+        if (floor.hasUncheckedToken() && primary.address() != null) {
+            floor.checkToken(primary::now);
+        }
+        if (call.followsPendingWrite()) {
+            replicas.submitToPrimary(call);
+        } else if (call.keep != null && tracked.send(call)) {
+            return;
+        } else if (replicas.accepts(call)) {
+            replicas.submit(call);
+        } else {
+            primary.submit(call);
+        }
     }
 
     /** Submits the calls of one caller in order. Plain calls to the primary go to its link together. */
@@ -167,9 +172,9 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
         Mark mark = attempt.mark;
         Position seen = attempt.seen;
         if (mark != null) {
-            floor.raise(call.bucket, mark);
+            floor.raise(call.buckets, mark);
         } else if (seen != null) {
-            floor.raise(call.bucket, seen);
+            floor.raise(call.buckets, seen);
         }
         if (call.policy.onRollback() == OnRollback.FAIL && call.traits.isRead() && floor.takeRollback()) {
             boolean thrown = call.fail(new StaleReadException("A failover of shard " + name()
@@ -187,10 +192,10 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
         } else if (succeeded && call.traits.access() == CommandTraits.Access.ROLE_CHANGE) {
             tellWhereItRan(call, attempt.link.address);
         } else if (call.mayHaveWritten(error)) {
-            if (!call.foundKeyTaken(attempt.isBare())) {
+            if (!call.foundKeyTaken(attempt::isBare)) {
                 losses.wrote(call, mark);
             }
-            call.policy.floors().wrote(call.traits, call.request, mark, history);
+            call.policy.floors().wrote(call.buckets, mark, history);
         }
         if (succeeded && call.isDurable() && call.isWrite()) {
             replicas.hurry();
@@ -279,6 +284,33 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
         return replicas.has(node) || node.equals(primary.target());
     }
 
+    /** As {@link #has}, but also for a node that has never answered. */
+    boolean isMember(NodeAddress node) {
+        return node.equals(primary.target()) || replicas.isListed(node);
+    }
+
+    @Override
+    public void checkSlotOwnership(Call read, Consumer<Boolean> onResult) {
+        new SlotOwnershipCheck(this, onResult).start(read, routes.all());
+    }
+
+    @Override
+    public void primaryUnavailable(NodeLink link) {
+        replicas.primaryUnavailable(link);
+    }
+
+    /**
+     * The shard serves one more slot, whose keys its replicas may still lack.
+     *
+     * @param initial whether the client knows of no earlier owner
+     */
+    void slotArrives(boolean initial) {
+        // A client that starts during an outage has seen no key elsewhere, and has no primary to ask.
+        if (!initial || primary.target() != null) {
+            history.slotArrives(primary.now());
+        }
+    }
+
     /** Takes the shard as the topology has it now. */
     void follow(Shard shard) {
         ownsSlots = !context.slotsMove || !shard.slots().isEmpty();
@@ -289,6 +321,9 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
             pingIfDoubted();
         } else {
             primary.sample(); // a link that only reads would not notice a demotion for a while
+        }
+        if (history.lineageForReads() == null && (node == null || !node.reachable())) {
+            followFurthestReplica(shard);
         }
         ReplicationInfo leads = node == null ? null : node.info();
         if (leads != null) {
@@ -302,6 +337,19 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
                 .toList());
         tracked.follow();
         replicasChanged();
+    }
+
+    /** A replica without a backlog has never synchronized, and may be empty. */
+    private void followFurthestReplica(Shard shard) {
+        if (shard.nodes().allMatch(Node::isAsked)) {
+            shard.replicas().stream()
+                    .filter(Node::reachable)
+                    .map(Node::info)
+                    .filter(Objects::nonNull)
+                    .filter(info -> info.role() == Role.REPLICA && info.backlogActive())
+                    .max(Comparator.comparingLong(info -> info.position().offset()))
+                    .ifPresent(history::followProvisionally);
+        }
     }
 
     @Override
@@ -355,6 +403,7 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
 
     /** One thread must call this method once a second. */
     public void beat() {
+        replicas.measure();
         pingIfDoubted();
         if (++beats % BEATS_PER_KEEP_ALIVE == 0) {
             primary.ping();

@@ -1,5 +1,6 @@
 package dev.lockstep.client.internal.route;
 
+import dev.lockstep.topology.Position;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
@@ -15,6 +16,9 @@ public record SlotLabels(int changes, Map<ShardRoute, String> texts) {
 
     private static final String PREFIX = "slots-";
 
+    /** The label of a token's entry which says that the session has seen nothing of the shards without an entry. */
+    public static final String OTHERS_UNSEEN = PREFIX + "f".repeat(16);
+
     static SlotLabels of(int changes, List<ShardRoute> shards, int slots, IntFunction<?> owners) {
         Map<ShardRoute, Long> sums = new HashMap<>();
         shards.forEach(shard -> sums.put(shard, 0L));
@@ -26,6 +30,11 @@ public record SlotLabels(int changes, Map<ShardRoute, String> texts) {
         Map<ShardRoute, String> texts = new HashMap<>();
         sums.forEach((shard, sum) -> texts.put(shard, PREFIX + HexFormat.of().toHexDigits(sum)));
         return new SlotLabels(changes, texts);
+    }
+
+    /** A label that matches no shard, for a position that does not suffice for any set of slots. */
+    public static String unmatched(Position position) {
+        return PREFIX + position.history().substring(position.history().length() - 16);
     }
 
     /** Whether the label is that of a cluster's shard. */

@@ -17,6 +17,11 @@ public interface Scheduler {
     /** Blocks until the future is done, the time is up, or the thread is interrupted. The interrupt stays set. */
     void await(CompletableFuture<?> future, long nanos);
 
+    /** The simulation runs all callers on one thread, and tells them apart here. */
+    default Thread currentThread() {
+        return Thread.currentThread();
+    }
+
     /** Runs the action again and again, with this pause before each run. */
     default void every(long nanos, Runnable action) {
         later(nanos, () -> {

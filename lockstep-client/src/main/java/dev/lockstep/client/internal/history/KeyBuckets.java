@@ -1,0 +1,52 @@
+package dev.lockstep.client.internal.history;
+
+import dev.lockstep.client.internal.command.KeyScope;
+import dev.lockstep.client.internal.command.KeySpec;
+import dev.lockstep.client.internal.command.Request;
+import io.lettuce.core.protocol.RedisCommand;
+import java.util.BitSet;
+import java.util.stream.IntStream;
+
+/** The hash buckets of the keys that a command may read or change. They are the same in every shard. Immutable. */
+public final class KeyBuckets {
+
+    /** A power of two. It is also the index that stands for all keys. */
+    static final int COUNT = 1024;
+
+    public static final KeyBuckets ALL = new KeyBuckets(COUNT);
+
+    private static final KeyBuckets NONE = new KeyBuckets();
+    private static final KeyBuckets[] SINGLE =
+            IntStream.range(0, COUNT).mapToObj(KeyBuckets::new).toArray(KeyBuckets[]::new);
+
+    final int[] indexes;
+
+    private KeyBuckets(int... indexes) {
+        this.indexes = indexes;
+    }
+
+    /** For a command whose first argument is its only key. */
+    public static KeyBuckets ofFirstKey(Request request) {
+        return SINGLE[indexOf(request.keyHash())];
+    }
+
+    static KeyBuckets of(RedisCommand<?, ?, ?> command, Request request) {
+        KeyScope scope = KeyScope.of(command);
+        if (scope != KeyScope.DECLARED) {
+            return scope == KeyScope.NONE ? NONE : ALL;
+        }
+        BitSet indexes = new BitSet(COUNT);
+        request.eachKey(
+                KeySpec.of(command.getType()),
+                (bytes, from, length) -> indexes.set(indexOf(Request.keyHash(bytes, from, length))));
+        return new KeyBuckets(indexes.stream().toArray());
+    }
+
+    private static int indexOf(int keyHash) {
+        return ((keyHash * 0x9E3779B9) >>> 16) & (COUNT - 1);
+    }
+
+    boolean isAll() {
+        return indexes.length == 1 && indexes[0] == COUNT;
+    }
+}

@@ -1,0 +1,46 @@
+package dev.lockstep.client.internal.history;
+
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * The unanswered writes of one session, by calling thread. A read must not overtake a write of its own thread. Other threads are
+ * promised only the writes that have returned. Thread-safe.
+ */
+public final class PendingWrites {
+
+    /** For each thread that has any, their number by bucket. */
+    private final Map<Thread, Map<Integer, Integer>> byThread = new ConcurrentHashMap<>();
+
+    public void add(Thread thread, KeyBuckets keys) {
+        count(thread, keys, 1);
+    }
+
+    public void remove(Thread thread, KeyBuckets keys) {
+        count(thread, keys, -1);
+    }
+
+    private void count(Thread thread, KeyBuckets keys, int delta) {
+        byThread.compute(thread, (same, before) -> {
+            Map<Integer, Integer> counts = before == null ? new ConcurrentHashMap<>(2) : before;
+            for (int index : keys.indexes) {
+                counts.merge(index, delta, (count, added) -> count + added == 0 ? null : count + added);
+            }
+            return counts.isEmpty() ? null : counts;
+        });
+    }
+
+    /** Whether the thread has an unanswered write that may change one of the keys. */
+    public boolean overlap(Thread thread, KeyBuckets keys) {
+        Map<Integer, Integer> counts = byThread.get(thread);
+        if (counts == null) {
+            return false;
+        }
+        for (int index : keys.indexes) {
+            if (counts.containsKey(index)) {
+                return true;
+            }
+        }
+        return keys.isAll() || counts.containsKey(KeyBuckets.COUNT);
+    }
+}
