@@ -10,6 +10,7 @@ import dev.lockstep.client.lettuce.NodeClient;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
@@ -54,6 +55,7 @@ final class ClientRuntime {
     private final Set<Promise> told = EnumSet.noneOf(Promise.class);
 
     private boolean met;
+    private boolean isolationLogged;
     /** The watcher starts first, and asks about the rest from its own thread. */
     private volatile boolean built;
 
@@ -149,10 +151,38 @@ final class ClientRuntime {
     private void follow(Topology topology) {
         if (topology.version() > 0) {
             meet(topology);
+            logIsolation();
             core.timeout.warnIfShorterThanFailover();
         }
         core.routes.follow(topology);
         pubSubs.follow();
+    }
+
+    @Nullable
+    String isolation() {
+        NodeAddress primary = watcher.isolatedPrimary();
+        return primary == null
+                ? null
+                : "primary " + primary + " may have been replaced: neither a majority of the sentinels nor all of its"
+                        + " replicas have confirmed it for down-after-milliseconds";
+    }
+
+    private synchronized void logIsolation() {
+        String isolation = isolation();
+        Deployment deployment = watcher.deployment();
+        if (isolation != null && !isolationLogged) {
+            log.warn(
+                    "Shard {}: {}. Check the network and the sentinels. {}",
+                    deployment.primaryName(),
+                    isolation,
+                    deployment.holdWhenIsolated()
+                            ? "Calls are held meanwhile"
+                            : "Meanwhile reads may be stale, and writes may get lost. To hold calls instead, set"
+                                    + " lockstep.hold-when-isolated=true with Spring Boot, or else holdWhenIsolated=yes in the URI");
+        } else if (isolation == null && isolationLogged) {
+            log.info("Shard {} has a confirmed primary again", deployment.primaryName());
+        }
+        isolationLogged = isolation != null;
     }
 
     /** Adapts to the endpoint, and says once what it cannot promise. */

@@ -4,9 +4,13 @@ import dev.lockstep.client.internal.history.Floors;
 import dev.lockstep.client.internal.runtime.Counters;
 import dev.lockstep.client.internal.runtime.Durations;
 import dev.lockstep.client.internal.runtime.Events;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -19,6 +23,9 @@ final class Listeners implements Events {
     private final List<LockstepListener> listeners;
     private final boolean hearsOfLosses;
     private final Counters counters = new Counters();
+
+    /** The losses of each shard whose restart is being processed, so that one log line tells of both. */
+    private final Map<String, List<LostWrites>> restarts = new ConcurrentHashMap<>();
 
     Listeners(List<LockstepListener> listeners) {
         this.listeners = List.copyOf(listeners);
@@ -59,15 +66,24 @@ final class Listeners implements Events {
     }
 
     @Override
+    public void restartDetected(String shard) {
+        restarts.putIfAbsent(shard, new ArrayList<>());
+    }
+
+    @Override
     public void failedOver(Failover failover) {
         counters.failovers.increment();
-        log.info(
-                "Shard {}: {}; calls were held for {}",
-                failover.shard(),
-                failover.to().equals(failover.from())
-                        ? "there is a new primary at " + failover.to()
-                        : "primary " + failover.to() + " replaces " + failover.from(),
-                Durations.text(failover.outage().toNanos()));
+        String change = failover.to().equals(failover.from())
+                ? "primary " + failover.to() + " has restarted, or another server has taken its address"
+                : "primary " + failover.to() + " replaces " + failover.from();
+        String line = "Shard " + failover.shard() + ": " + change + "; calls were held for "
+                + Durations.text(failover.outage().toNanos());
+        List<LostWrites> losses = restarts.remove(failover.shard());
+        if (losses == null || losses.isEmpty()) {
+            log.info("{}", line);
+        } else {
+            log.warn("{}. {}", line, losses.stream().map(LostWrites::toString).collect(Collectors.joining(". ")));
+        }
         report(listener -> listener.onFailover(failover));
     }
 
@@ -109,7 +125,13 @@ final class Listeners implements Events {
     @Override
     public void writesLost(LostWrites lost) {
         counters.lost.add(lost.writes().size());
-        log.warn("{}", lost);
+        List<LostWrites> deferred = restarts.computeIfPresent(lost.shard(), (shard, losses) -> {
+            losses.add(lost);
+            return losses;
+        });
+        if (deferred == null) {
+            log.warn("{}", lost);
+        }
         report(listener -> listener.onWritesLost(lost));
     }
 

@@ -240,6 +240,14 @@ public final class Lockstep implements AutoCloseable {
         return core.routes.trouble();
     }
 
+    /**
+     * Why this client may be cut off together with a primary that the sentinels have replaced, for people; null normally, and always without
+     * sentinels. Calls go on, and {@link #trouble()} stays null, unless {@link Deployment#holdWhenIsolated()} is set.
+     */
+    public @Nullable String isolation() {
+        return runtime.isolation();
+    }
+
     /** Whether the deployment is a Redis Cluster. With a single server's URI, that is known once the first primary is found. */
     public boolean isCluster() {
         return core.routes.sharded();

@@ -49,6 +49,11 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
     /** A readable summary: the number of writes, and the first keys. */
     @Override
     public String toString() {
+        if (writes.isEmpty() && (confirmedToo || forgotten > 0)) {
+            return "Lockstep cannot confirm that shard " + shard + " still has "
+                    + (confirmedToo ? "its earlier writes" : forgotten + " earlier writes")
+                    + ", and cannot name their keys. After a restart, it has what it had saved to disk";
+        }
         String keys =
                 String.join(", ", writes.stream().limit(5).map(Write::keyText).toList());
         long certain = writes.stream().filter(Write::certain).count();

@@ -255,4 +255,39 @@ class LostWritesIT {
                 .singleElement()
                 .satisfies(lost -> assertThat(lost.confirmedToo()).isTrue());
     }
+
+    @Tag("long")
+    @Test
+    void aRestartIsLoggedOnceAndStillReported() {
+        List<LostWrites> reports = new CopyOnWriteArrayList<>();
+        LockstepListener listener = new LockstepListener() {
+            @Override
+            public void onWritesLost(LostWrites lost) {
+                reports.add(lost);
+            }
+        };
+        try (LocalDeployment redis = LocalRedis.standalone()
+                        .replicas(1)
+                        .config("appendonly", "yes")
+                        .config("appendfsync", "always")
+                        .start();
+                LogLines log = new LogLines();
+                Lockstep cache =
+                        Lockstep.builder(redis.uri()).listener(listener).connect()) {
+            LocalServer primary = redis.primary();
+            var durable = cache.primary().writing(Durability.allReplicas()).sync();
+            durable.set("key", "value");
+
+            primary.kill();
+            primary.restart();
+
+            assertThat(durable.get("key")).isEqualTo("value");
+            assertThat(reports).singleElement().matches(LostWrites::confirmedToo);
+            assertThat(log.containing(":" + primary.port(), "writes"))
+                    .singleElement()
+                    .asString()
+                    .contains("has restarted")
+                    .doesNotContain("writes lost");
+        }
+    }
 }

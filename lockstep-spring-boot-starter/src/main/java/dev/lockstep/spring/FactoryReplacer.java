@@ -104,7 +104,8 @@ final class FactoryReplacer
         ObjectProvider<LockstepCustomizer> customizers = beans.getBeanProvider(LockstepCustomizer.class);
         IgnoredSettings.tell(environment, plain.getClientConfiguration(), own, failover);
         Views views = Views.of(own, plain.getClientConfiguration().getReadFrom());
-        Deployment.Builder where = ListedNodes.addTo(FactoryDeployment.of(plain, own), environment);
+        Deployment.Builder where = ListedNodes.addTo(FactoryDeployment.of(plain, own), environment)
+                .holdWhenIsolated(failover.holdWhenIsolated());
         customizers.orderedStream().forEach(customizer -> customizer.customize(where));
         Deployment deployment = where.build();
         Lockstep.Builder builder = Lockstep.builder(deployment)

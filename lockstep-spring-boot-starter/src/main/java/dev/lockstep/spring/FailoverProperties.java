@@ -10,11 +10,13 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param waitForFailover Whether to raise lockstep.timeout to what a failover of this deployment needs.
  * @param maxWaitingThreads How many threads may wait for one unavailable shard. The calls of further threads fail at once. Default: no
  *     limit.
+ * @param holdWhenIsolated Whether calls wait while sentinels that this process cannot reach may have replaced its primary.
  */
 @ConfigurationProperties("lockstep")
 record FailoverProperties(
         @DefaultValue("false") boolean waitForFailover,
-        @Nullable Integer maxWaitingThreads) {
+        @Nullable Integer maxWaitingThreads,
+        @DefaultValue("false") boolean holdWhenIsolated) {
 
     FailoverProperties {
         if (maxWaitingThreads != null && maxWaitingThreads < 1) {

@@ -43,6 +43,10 @@ record LockstepHealth(boolean isUp, Map<String, String> details) {
                 if (trouble != null) {
                     details.put(prefix + "trouble", trouble);
                 }
+                String isolation = factory.lockstep().isolation();
+                if (isolation != null) {
+                    details.put(prefix + "isolation", isolation);
+                }
                 if (!topology.unkeptPromises().isEmpty()) {
                     details.put(prefix + "unkeptPromises", Promise.describe(topology.unkeptPromises()));
                 }

@@ -1,7 +1,9 @@
 package dev.lockstep.spring;
 
+import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.LockstepStats;
 import io.micrometer.core.instrument.FunctionCounter;
+import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.binder.MeterBinder;
@@ -21,14 +23,22 @@ final class LockstepMeters implements MeterBinder {
 
     @Override
     public void bindTo(MeterRegistry registry) {
-        List<LockstepStats> stats = factories.stream()
+        List<Lockstep> clients = factories.stream()
                 .filter(LockstepConnectionFactory.class::isInstance)
-                .map(factory -> ((LockstepConnectionFactory) factory).lockstep().stats())
+                .map(factory -> ((LockstepConnectionFactory) factory).lockstep())
                 .toList();
-        if (stats.isEmpty()) {
+        if (clients.isEmpty()) {
             return;
         }
-        Counters counters = new Counters(registry, stats);
+        Gauge.builder(
+                        "lockstep.primary.isolated",
+                        () -> clients.stream()
+                                .filter(client -> client.isolation() != null)
+                                .count())
+                .description("Primaries in use that unreachable sentinels may have replaced")
+                .register(registry);
+        Counters counters =
+                new Counters(registry, clients.stream().map(Lockstep::stats).toList());
         counters.add("reads", Tags.of("copy", "replica"), LockstepStats::replicaReads, "Reads by who answered them");
         counters.add("reads", Tags.of("copy", "primary"), LockstepStats::primaryReads, "Reads by who answered them");
         counters.add(
@@ -52,8 +62,8 @@ final class LockstepMeters implements MeterBinder {
         void add(String name, Tags tags, ToLongFunction<LockstepStats> value, String what) {
             FunctionCounter.builder(
                             "lockstep." + name,
-                            stats,
-                            all -> all.stream().mapToLong(value).sum())
+                            stats.get(0), // Micrometer refers to it weakly, so it must live as long as the client
+                            first -> stats.stream().mapToLong(value).sum())
                     .tags(tags)
                     .description(what)
                     .register(registry);

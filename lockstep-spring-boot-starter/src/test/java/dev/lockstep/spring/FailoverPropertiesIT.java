@@ -7,6 +7,8 @@ import dev.lockstep.client.Durability;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -14,10 +16,12 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.data.redis.RedisConnectionFailureException;
 import org.springframework.data.redis.core.StringRedisTemplate;
 
-/** The properties that decide how a template's calls wait for a failover. */
+/** The properties that decide how a template's calls wait for a failover, and the meters that show it. */
 @Tag("long")
 @Timeout(120)
 class FailoverPropertiesIT {
@@ -69,5 +73,56 @@ class FailoverPropertiesIT {
                 .run(application -> assertThat(application)
                         .getFailure()
                         .hasStackTraceContaining("lockstep.max-waiting-threads is 0; expected at least 1"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void anIsolatedPrimaryShowsInHealthAndMetrics(boolean hold) {
+        try (LocalDeployment redis = LocalRedis.sentinel().start()) {
+            Applications.runner(redis)
+                    .withPropertyValues("lockstep.hold-when-isolated=" + hold)
+                    .run(application -> {
+                        SimpleMeterRegistry meters = new SimpleMeterRegistry();
+                        application.getBean(LockstepMeters.class).bindTo(meters);
+                        application
+                                .getBean(StringRedisTemplate.class)
+                                .opsForValue()
+                                .set("key", "value");
+                        assertThat(meters.get("lockstep.primary.isolated")
+                                        .gauge()
+                                        .value())
+                                .isZero();
+
+                        redis.replicas().forEach(LocalServer::kill);
+                        redis.sentinels().forEach(LocalServer::kill);
+
+                        await().atMost(BOUND).untilAsserted(() -> {
+                            LockstepHealth health = LockstepHealth.of(application);
+                            assertThat(health.details()).containsKey("isolation");
+                            assertThat(health.isUp()).isEqualTo(!hold);
+                        });
+                        assertThat(meters.get("lockstep.primary.isolated")
+                                        .gauge()
+                                        .value())
+                                .isOne();
+                    });
+        }
+    }
+
+    @Test
+    void countersSurviveAGarbageCollection() {
+        try (LocalDeployment redis = LocalRedis.standalone().start()) {
+            Applications.runner(redis).run(application -> {
+                SimpleMeterRegistry meters = new SimpleMeterRegistry();
+                application.getBean(LockstepMeters.class).bindTo(meters);
+                System.gc();
+                application.getBean(Lockstep.class).session().sync().get("key");
+                assertThat(meters.get("lockstep.reads")
+                                .tag("copy", "primary")
+                                .functionCounter()
+                                .count())
+                        .isPositive();
+            });
+        }
     }
 }

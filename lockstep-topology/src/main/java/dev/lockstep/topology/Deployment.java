@@ -215,6 +215,11 @@ public final class Deployment {
         return settings.minimumSentinels;
     }
 
+    /** Whether a client holds its calls while its primary is {@linkplain TopologyWatcher#isolatedPrimary isolated}; default false. */
+    public boolean holdWhenIsolated() {
+        return settings.holdWhenIsolated;
+    }
+
     /** What Lettuce needs to connect to one data node of this deployment. */
     public RedisURI dataNode(NodeAddress address) {
         return uri(address, settings.login, settings.tls, settings.database);
@@ -343,6 +348,7 @@ public final class Deployment {
         private @Nullable Consumer<SslContextBuilder> sentinelKeys;
         private UnaryOperator<NodeAddress> addressTranslation = UnaryOperator.identity();
         private int minimumSentinels = 1;
+        private boolean holdWhenIsolated;
 
         private Builder(Mode mode) {
             this.mode = mode;
@@ -372,6 +378,7 @@ public final class Deployment {
             sentinelKeys = other.sentinelKeys;
             addressTranslation = other.addressTranslation;
             minimumSentinels = other.minimumSentinels;
+            holdWhenIsolated = other.holdWhenIsolated;
         }
 
         /** The first addresses to ask; at least one. */
@@ -522,6 +529,11 @@ public final class Deployment {
         /** For servers behind NAT: maps what they announce to what this process reaches. Must be pure and quick. */
         public Builder addressTranslation(UnaryOperator<NodeAddress> addressTranslation) {
             this.addressTranslation = addressTranslation;
+            return this;
+        }
+
+        public Builder holdWhenIsolated(boolean hold) {
+            this.holdWhenIsolated = hold;
             return this;
         }
 

@@ -41,6 +41,7 @@ record DeploymentUri(String uri) {
             "sentinelPassword",
             "sentinelPasswordFile",
             "sentinelTls",
+            "holdWhenIsolated",
             "addressTranslation",
             "caFile",
             "certFile",
@@ -103,6 +104,7 @@ record DeploymentUri(String uri) {
         if (options.containsKey("connectTimeout")) {
             builder.connectTimeout(duration(options, "connectTimeout", Deployment.Builder.CONNECT_TIMEOUT));
         }
+        builder.holdWhenIsolated(yes("holdWhenIsolated", options.getOrDefault("holdWhenIsolated", "no")));
         builder.clientName(options.get("clientName"));
         if (options.containsKey("addressTranslation")) {
             builder.addressTranslation(AddressTranslation.parse(options.get("addressTranslation")));
@@ -423,6 +425,9 @@ record DeploymentUri(String uri) {
         }
         if ((deployment.sentinelTls() == null) != (deployment.tls() == null)) {
             options.add("sentinelTls=" + (deployment.sentinelTls() == null ? "no" : "yes"));
+        }
+        if (deployment.holdWhenIsolated()) {
+            options.add("holdWhenIsolated=yes");
         }
         if (deployment.clientName() != null) {
             options.add("clientName=" + deployment.clientName());

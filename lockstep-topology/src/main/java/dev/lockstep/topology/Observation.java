@@ -3,6 +3,7 @@ package dev.lockstep.topology;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
@@ -48,6 +49,7 @@ final class Observation {
     private volatile Topology unverified;
     private volatile List<SentinelView> sentinels = List.of();
     private volatile @Nullable FailoverTiming failoverTiming;
+    private volatile @Nullable NodeAddress isolatedPrimary;
 
     Observation(ProbeContext context, Results results) {
         this.context = context;
@@ -73,6 +75,11 @@ final class Observation {
     @Nullable
     FailoverTiming failoverTiming() {
         return failoverTiming;
+    }
+
+    @Nullable
+    NodeAddress isolatedPrimary() {
+        return isolatedPrimary;
     }
 
     Diagnosis diagnosis() {
@@ -193,7 +200,10 @@ final class Observation {
             results.unverified(shards.diagnosis());
             return;
         }
-        boolean changed = !present.equals(structure) || !unkept.equals(before.unkeptPromises());
+        boolean changed = !present.equals(structure)
+                || !unkept.equals(before.unkeptPromises())
+                || !Objects.equals(isolatedPrimary, shards.isolatedPrimary());
+        isolatedPrimary = shards.isolatedPrimary();
         Topology after = new Topology(before.version() + (changed ? 1 : 0), seen, unkept);
         current = after;
         structure = present;

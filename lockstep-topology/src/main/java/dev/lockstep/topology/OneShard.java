@@ -6,6 +6,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -31,6 +32,9 @@ final class OneShard implements Shards {
 
     /** When the primary listed each hidden replica last. Nobody else would miss one that has died, so it stays a member for a while. */
     private final Map<NodeAddress, Long> hiddenAt = new HashMap<>();
+
+    private @Nullable IsolationDetector isolation;
+    private @Nullable NodeAddress isolatedPrimary;
 
     OneShard(ProbeContext context) {
         this.context = context;
@@ -65,6 +69,9 @@ final class OneShard implements Shards {
         if (sentinels != null && watch.believed() != null && !watch.urgent()) {
             sentinels.meet(watch.believed());
         }
+        if (sentinels != null) {
+            detectIsolation(sentinels, now);
+        }
         due = Math.min(due, nodes.redial(this::isDoubted, now));
         NodeProbe primary = primaryOfClient();
         if (primary != null) {
@@ -74,6 +81,54 @@ final class OneShard implements Shards {
             due = Math.min(due, scout.duty(primary, now));
         }
         return turned ? now : due;
+    }
+
+    /** While the primary does not answer, the last verdict on it stands. */
+    private void detectIsolation(SentinelGroup group, long now) {
+        NodeProbe primary = nodes.get(watch.believed());
+        if (primary == null) {
+            return;
+        }
+        if (isolation == null || !isolation.primary.equals(primary.address())) {
+            isolation = new IsolationDetector(primary.address(), now);
+            isolatedPrimary = null;
+        }
+        ReplicationInfo info = primary.info();
+        FailoverTiming timing = group.failoverTiming();
+        if (watch.hasPrimary() && info != null && timing != null) {
+            boolean isolated = isolation.update(
+                    group.confirmedAt(primary.address()),
+                    replicaLag(group.candidates(), primary, info),
+                    timing.detectionTimeout(),
+                    now);
+            isolatedPrimary = isolated ? primary.address() : null;
+        }
+    }
+
+    /** See {@link IsolationDetector#update}. A replica either tells its role to this process, or acknowledges to the primary. */
+    private @Nullable Duration replicaLag(Set<NodeAddress> candidates, NodeProbe primary, ReplicationInfo info) {
+        long maxLagSeconds = 0;
+        for (NodeProbe probe : watch.members()) {
+            if (probe != primary
+                    && candidates.contains(probe.address())
+                    && !probe.state().answersAsReplica()) {
+                OptionalLong lag = info.replicas().stream()
+                        .filter(replica -> replica.online()
+                                && context.names().known(replica.address()).equals(probe.address()))
+                        .mapToLong(ReplicationInfo.AttachedReplica::lagSeconds)
+                        .min();
+                if (lag.isEmpty() || probe.state().answersAsPrimary()) {
+                    return null;
+                }
+                maxLagSeconds = Math.max(maxLagSeconds, lag.getAsLong());
+            }
+        }
+        return Duration.ofSeconds(maxLagSeconds);
+    }
+
+    @Override
+    public @Nullable NodeAddress isolatedPrimary() {
+        return isolatedPrimary;
     }
 
     /** The primary that answers, if a client watches a single server's URI; else null. */

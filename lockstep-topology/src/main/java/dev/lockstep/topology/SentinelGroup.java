@@ -2,6 +2,7 @@ package dev.lockstep.topology;
 
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -148,7 +149,8 @@ final class SentinelGroup {
     /** Whether no sentinel would promote this replica: all that are known answer, and list it with priority 0. */
     boolean bars(NodeAddress replica) {
         List<SentinelProbe> heard = answering();
-        return heard.size() >= known()
+        return !heard.isEmpty()
+                && heard.size() >= known()
                 && heard.stream().allMatch(probe -> {
                     SentinelAnswer answer = probe.answer();
                     return answer != null
@@ -156,6 +158,36 @@ final class SentinelGroup {
                                     .map(context.names()::known)
                                     .anyMatch(replica::equals);
                 });
+    }
+
+    /** When so many sentinels last named this primary that the others are no majority; null if too few answer so now. */
+    @Nullable
+    Long confirmedAt(NodeAddress primary) {
+        Map<String, Long> askedAt = new LinkedHashMap<>();
+        for (SentinelProbe probe : answering()) {
+            SentinelAnswer answer = probe.answer();
+            if (answer != null
+                    && probe.id() != null
+                    && context.names().known(answer.named().primary()).equals(primary)) {
+                askedAt.put(probe.id(), probe.answerAskedAt());
+            }
+        }
+        return askedAt.isEmpty() || 2 * askedAt.size() < known() ? null : Collections.min(askedAt.values());
+    }
+
+    /** The nodes that are or may become the primary, by the last answer of each sentinel, reachable or not. */
+    Set<NodeAddress> candidates() {
+        Set<NodeAddress> nodes = new HashSet<>();
+        for (SentinelProbe probe : probes.values()) {
+            SentinelAnswer answer = probe.answer();
+            if (answer != null) {
+                nodes.add(context.names().known(answer.named().primary()));
+                answer.replicas().stream()
+                        .filter(replica -> !answer.barred().contains(replica))
+                        .forEach(replica -> nodes.add(context.names().known(replica)));
+            }
+        }
+        return nodes;
     }
 
     /** Every data node that a sentinel that answers lists or names. */

@@ -27,6 +27,7 @@ final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnection<Stri
     private final Runnable onNews;
     private @Nullable String id;
     private @Nullable SentinelAnswer answer;
+    private long answerAskedAt;
 
     /** {@code onNews} is run on the watcher's thread when the sentinel publishes anything. */
     SentinelProbe(NodeAddress address, ProbeContext context, Runnable onNews) {
@@ -68,6 +69,7 @@ final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnection<Stri
     void answered(SentinelAnswer read) {
         id = read.id() == null ? address.toString() : read.id();
         answer = read;
+        answerAskedAt = polledAt();
         succeeded();
     }
 
@@ -113,6 +115,11 @@ final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnection<Stri
     @Nullable
     SentinelAnswer answer() {
         return answer;
+    }
+
+    /** When the poll was sent that brought {@link #answer}. */
+    long answerAskedAt() {
+        return answerAskedAt;
     }
 
     SentinelView view() {

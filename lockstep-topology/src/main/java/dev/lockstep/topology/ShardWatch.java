@@ -233,7 +233,7 @@ final class ShardWatch {
         } else if (after.demoted() && !before.demoted()) {
             LOG.info("Shard {}: {} {}; no primary is known", name, after.primary(), whyDemoted());
         } else if (!after.history().equals(before.history())) {
-            LOG.info("Shard {}: primary {} has a new history {}", name, after.primary(), after.history());
+            LOG.debug("Shard {}: primary {} has a new history {}", name, after.primary(), after.history());
         }
     }
 

@@ -45,4 +45,9 @@ sealed interface Shards permits OneShard, ClusterShards {
     /** See {@link TopologyWatcher#failoverTiming()}. */
     @Nullable
     FailoverTiming failoverTiming();
+
+    /** See {@link TopologyWatcher#isolatedPrimary()}. */
+    default @Nullable NodeAddress isolatedPrimary() {
+        return null;
+    }
 }

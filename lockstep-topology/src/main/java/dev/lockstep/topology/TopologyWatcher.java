@@ -268,6 +268,14 @@ public final class TopologyWatcher implements AutoCloseable {
         return observation.failoverTiming();
     }
 
+    /**
+     * The primary of a Sentinel group, if neither the sentinels nor its replicas have confirmed it for {@code down-after-milliseconds}; else
+     * null. It may have been replaced beyond a network partition. Each change comes with a new version of the topology.
+     */
+    public @Nullable NodeAddress isolatedPrimary() {
+        return observation.isolatedPrimary();
+    }
+
     /** The address that the topology uses for a node, given its IP address or a host name that it announces. */
     public NodeAddress known(NodeAddress named) {
         return names.known(named);

@@ -14,7 +14,7 @@ final class Commands {
     private static final Set<String> READS = Set.of("GET", "MGET", "PTTL");
 
     private static final Set<String> WITHOUT_KEYS =
-            Set.of("INFO", "PING", "CONFIG", "CLIENT", "PUBLISH", "WAIT", "ASKING", "READONLY");
+            Set.of("INFO", "PING", "CONFIG", "CLUSTER", "CLIENT", "PUBLISH", "WAIT", "ASKING", "READONLY");
 
     private static final Error UNKNOWN = new Error("ERR unknown command");
 
@@ -33,6 +33,7 @@ final class Commands {
             case "PING" -> server.loading ? loading() : "PONG";
             case "CONFIG" -> List.of();
             case "CLIENT" -> client(server, socket, words);
+            case "CLUSTER" -> server.clusterDown ? "cluster_state:fail" : "cluster_state:ok";
             case "PUBLISH" -> 0L;
             case "WAIT" -> await(server, request);
             case "ASKING" -> "OK";

@@ -100,6 +100,11 @@ public final class ShardContext {
         return node != null && node.reachable();
     }
 
+    /** Whether {@code holdWhenIsolated} forbids calls to this primary now. */
+    public boolean mustHoldFor(NodeAddress primary) {
+        return environment.deployment().holdWhenIsolated() && primary.equals(topology.isolatedPrimary());
+    }
+
     /** Whether the topology has this landing's process as the primary at the address. */
     public boolean leadsTo(NodeAddress address, Landing landing) {
         Node node = nodeAt(address, true);

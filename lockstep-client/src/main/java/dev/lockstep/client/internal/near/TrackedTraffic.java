@@ -10,6 +10,7 @@ import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
+import dev.lockstep.topology.internal.ErrorReplies;
 import io.lettuce.core.protocol.CommandType;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
@@ -44,6 +45,8 @@ final class TrackedTraffic implements NodeLink.Traffic {
     private final Tracking tracking;
     private final ArrayDeque<Batch> batches = new ArrayDeque<>();
     private volatile boolean beating;
+    private boolean clusterDown;
+    private boolean clusterInfoRefused;
 
     /** Reads that were written together. Takes the reply to the INFO that follows them. */
     private final class Batch implements Attempt.Own {
@@ -158,6 +161,7 @@ final class TrackedTraffic implements NodeLink.Traffic {
         if (sending.isEmpty() && !(beating && batches.isEmpty())) {
             return;
         }
+        boolean checksCluster = beating && shard.slotsMove && !clusterInfoRefused;
         beating = false;
         Batch batch = new Batch();
         List<Attempt> all = new ArrayList<>(2 * sending.size() + 1);
@@ -173,6 +177,9 @@ final class TrackedTraffic implements NodeLink.Traffic {
                         read));
             }
         }
+        if (checksCluster) {
+            all.add(new Attempt(OwnCommand.text(CommandType.CLUSTER, "INFO"), link, this::clusterStateReported));
+        }
         all.add(
                 link.greeting == null
                         ? new Attempt(OwnCommand.text(CommandType.PING), link, batch)
@@ -182,10 +189,23 @@ final class TrackedTraffic implements NodeLink.Traffic {
         batches.add(batch);
     }
 
+    /** A primary that is cut off from its cluster still answers INFO, while its successor takes writes. */
+    private void clusterStateReported(Attempt reply) {
+        clusterInfoRefused = ErrorReplies.isForbidden(reply.error());
+        clusterDown =
+                !clusterInfoRefused && !String.valueOf(reply.getOutput().get()).contains("cluster_state:ok");
+        if (clusterInfoRefused) {
+            log.info(
+                    "{} refuses CLUSTER INFO, so near caches will not notice if it is cut off from its cluster. Grant the user +cluster|info",
+                    reply.link.address);
+        }
+    }
+
     /** Sends the read elsewhere if the node has redirected it, or is no primary. */
     @Override
     public void replied(Attempt attempt, Call call, NodeLink link) {
         String error = attempt.error();
+        clusterDown |= shard.slotsMove && !clusterInfoRefused && error != null && error.startsWith("CLUSTERDOWN");
         if (Redirect.isOfNoPrimary(error) || link.isOfProxy(error) || shard.redirect(error, link.address) != null) {
             for (Batch batch : batches) {
                 batch.reads.stream().filter(read -> read.attempt == attempt).forEach(Read::elsewhere);
@@ -195,6 +215,10 @@ final class TrackedTraffic implements NodeLink.Traffic {
 
     private void judge(Batch batch, ReplicationInfo info, long askedAt, NodeLink link) {
         shard.heard(link.address, info, Role.PRIMARY);
+        if (info.role() == Role.PRIMARY && (clusterDown || lane.primary.isIsolated())) {
+            release(batch, null, link); // without renewing the lease
+            return;
+        }
         boolean sound = release(batch, tracking.reported(info, askedAt), link);
         if (info.role() != Role.PRIMARY) {
             lane.unusable(link, "it says that it is a replica");

@@ -277,6 +277,10 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
             }
             return;
         }
+        if (shard.primary.isIsolated()) {
+            closed = " was closed: " + shard.trouble();
+            close();
+        }
         if (dead || closing.get()) {
             call.fail(new NotSentException(call.name() + " was not sent: this exclusive connection to " + address
                     + (closing.get() ? closed : " was lost") + ". Open another one with Lockstep.exclusive()"));

@@ -17,7 +17,7 @@ record LaneDecision(State next, Action action) {
         CONNECTING,
         /** The lane has a link. The sessions learn what was lost before any call uses it. */
         PREPARING,
-        /** The lane waits until the primary has deleted the keys that a failover left with old values. */
+        /** The lane waits until the primary has deleted the keys that a failover left with old values, and is not isolated. */
         REPAIRING,
         /** Calls go straight to the link. */
         OPEN,
@@ -37,7 +37,7 @@ record LaneDecision(State next, Action action) {
         CONNECTED,
         CONNECT_FAILED,
         PREPARED,
-        /** There are keys to delete, or the primary has answered a deletion. */
+        /** There are keys to delete, the primary has answered a deletion, or its isolation has begun or ended. */
         REPAIR_DUE,
         /** No key is left to delete. */
         REPAIRED,

@@ -60,6 +60,7 @@ public final class PrimaryLane {
     private volatile State state = State.ABSENT;
     private volatile @Nullable NodeAddress target;
     private volatile String problem = "";
+    private volatile boolean isolated;
 
     private final LastPrimary last = new LastPrimary();
     private final PrimaryOpener opener;
@@ -107,7 +108,7 @@ public final class PrimaryLane {
             case CONNECT -> connect(Objects.requireNonNull(target));
             case RETRY_LATER -> shard.scheduler.later(opener.pauseAfter(failures++), this::retry);
             case REPAIR -> {
-                if (owner.repairOn(link())) {
+                if (!isolated && owner.repairOn(link())) {
                     on(Event.REPAIRED);
                 }
             }
@@ -193,21 +194,7 @@ public final class PrimaryLane {
 
     /** Why calls are held, for the message of an exception. */
     public String trouble() {
-        String name = "shard " + shard.name();
-        NodeAddress primary = target;
-        return switch (state) {
-            case OPEN -> "the primary of " + name + " (" + primary + ") was busy";
-            case SILENT ->
-                "the primary of " + name + " (" + primary + ") did not answer"
-                        + (proxy.error() == null ? "" : ": " + proxy.error());
-            default ->
-                primary == null
-                        ? name + " had no primary" + shard.problem()
-                        : problem.isEmpty() && state == State.CONNECTING
-                                ? "the connection to the primary of " + name + " (" + primary + ") was not open yet"
-                                : "no connection to a primary of " + name + " could be made (last known: " + primary
-                                        + problem + ")";
-        };
+        return HoldReason.describe(shard, state, target, isolated, proxy.error(), problem);
     }
 
     /** A mark that covers everything that this process has executed, on any connection; null if another process is the primary. */
@@ -223,6 +210,11 @@ public final class PrimaryLane {
     public @Nullable String process() {
         NodeLink now = link;
         return now == null ? null : now.identity.process();
+    }
+
+    /** Whether {@code holdWhenIsolated} is in effect. The primary's replies then prove nothing about freshness. */
+    public boolean isIsolated() {
+        return isolated;
     }
 
     /** Whether calls go to this process now. */
@@ -317,6 +309,10 @@ public final class PrimaryLane {
         target = node.address();
         failures = 0;
         on(other ? Event.OTHER_PRIMARY : Event.SAME_PRIMARY);
+        if (isolated != shard.mustHoldFor(node.address())) {
+            isolated = !isolated;
+            on(Event.REPAIR_DUE);
+        }
         if (last.wasDemoted(node.info())) {
             sample(); // or an idle link would learn that with its next write, which would then be in doubt
         }
@@ -389,7 +385,9 @@ public final class PrimaryLane {
         }
         owner.follow(previous, info);
         shard.history.renewDeadMarks(this::now);
-        shard.history.samples().add(askedAt, info.position());
+        if (!isolated) {
+            shard.history.samples().add(askedAt, info.position());
+        }
     }
 
     synchronized void silent(NodeLink from, long forNanos, boolean dropped) {
@@ -519,6 +517,9 @@ public final class PrimaryLane {
             change = last.changeTo(made);
             outage = Duration.ofNanos(shard.scheduler.now() - holdingSince);
             problem = "";
+        }
+        if (made.address.equals(change.from())) {
+            shard.events.restartDetected(shard.name());
         }
         Mark afterwards = next.now(made);
         ReplicationInfo greeting = made.greeting;

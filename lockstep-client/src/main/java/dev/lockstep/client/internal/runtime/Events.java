@@ -11,6 +11,9 @@ public interface Events {
 
     Counters counters();
 
+    /** Another process answers at the primary's address. Its losses follow, and then {@link #failedOver}. */
+    void restartDetected(String shard);
+
     void failedOver(Failover failover);
 
     void replicaChanged(ReplicaEvent replica, boolean up);

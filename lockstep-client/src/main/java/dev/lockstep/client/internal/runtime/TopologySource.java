@@ -38,6 +38,10 @@ public interface TopologySource {
         return null;
     }
 
+    default @Nullable NodeAddress isolatedPrimary() {
+        return null;
+    }
+
     long dialPause();
 
     long questionPause();
@@ -67,6 +71,11 @@ public interface TopologySource {
         @Override
         public @Nullable FailoverTiming failoverTiming() {
             return watcher.failoverTiming();
+        }
+
+        @Override
+        public @Nullable NodeAddress isolatedPrimary() {
+            return watcher.isolatedPrimary();
         }
 
         @Override

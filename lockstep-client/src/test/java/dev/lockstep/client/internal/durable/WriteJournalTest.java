@@ -151,8 +151,7 @@ class WriteJournalTest {
         LostWrites less = journal.rebased("s", new Lineage(new Position("old snapshot", 0), graph));
         assertThat(less.confirmedToo()).isTrue();
         assertThat(less.writes()).isEmpty();
-        assertThat(less.toString())
-                .startsWith("0 writes lost in shard s; and any that all its replicas had held may be lost too");
+        assertThat(less.toString()).startsWith("Lockstep cannot confirm that shard s still has its earlier writes");
         assertThat(journal.rebased("s", new Lineage(new Position("old snapshot", 0), graph)))
                 .as("told twice")
                 .isNull();

@@ -1,0 +1,39 @@
+package dev.lockstep.client.internal.primary;
+
+import dev.lockstep.client.internal.link.ShardContext;
+import dev.lockstep.client.internal.primary.LaneDecision.State;
+import dev.lockstep.topology.NodeAddress;
+import org.jspecify.annotations.Nullable;
+
+/** Why a primary's lane holds calls, as a clause for exceptions and health checks. */
+final class HoldReason {
+
+    private HoldReason() {}
+
+    /** @param connectError a colon and why the last attempt to connect failed; empty if it has not */
+    static String describe(
+            ShardContext shard,
+            State state,
+            @Nullable NodeAddress primary,
+            boolean isolated,
+            @Nullable String proxyError,
+            String connectError) {
+        String name = "shard " + shard.name();
+        if (primary == null) {
+            return name + " had no primary" + shard.problem();
+        }
+        String subject = "the primary of " + name + " (" + primary + ")";
+        if (isolated) {
+            return "holdWhenIsolated is set, and neither sentinels nor replicas confirmed " + subject;
+        }
+        return switch (state) {
+            case OPEN -> subject + " was busy";
+            case SILENT -> subject + " did not answer" + (proxyError == null ? "" : ": " + proxyError);
+            default ->
+                connectError.isEmpty() && state == State.CONNECTING
+                        ? "the connection to " + subject + " was not open yet"
+                        : "no connection to a primary of " + name + " could be made (last known: " + primary
+                                + connectError + ")";
+        };
+    }
+}
