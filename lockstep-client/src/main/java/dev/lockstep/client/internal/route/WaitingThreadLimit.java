@@ -30,6 +30,9 @@ public final class WaitingThreadLimit implements Deadlines.Limiter {
     /** A slow command, a reconnection, a slot move or a switchover stalls calls for less than this. */
     private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+    /** How long a held read gets to be rerouted to a replica before it counts. */
+    private static final long REROUTE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
     /** Spaces the inspections out while tens of thousands of asynchronous calls are held. */
     private static final long PAUSE_PER_CALL_NANOS = TimeUnit.MICROSECONDS.toNanos(2);
 
@@ -72,6 +75,8 @@ public final class WaitingThreadLimit implements Deadlines.Limiter {
                     // Outlasts this call, so that its timeout starts no new grace period.
                     enforcedUntil.put(group, now + 2 * GRACE_NANOS);
                 }
+            } else if (isReplicaRead(call) && previous.containsKey(call)) {
+                stalledSince.put(call, previous.get(call)); // a try at a replica starts no new grace period
             }
         }
         enforcedUntil.values().removeIf(until -> now - until > 0);
@@ -109,13 +114,17 @@ public final class WaitingThreadLimit implements Deadlines.Limiter {
         return blocking && call.sentTo != null ? null : new Group(noPrimary ? shard : null, blocking);
     }
 
+    private static boolean isReplicaRead(Call call) {
+        return call.policy.readsReplicas() && call.traits.isRead();
+    }
+
     private static boolean isLeftToReplicas(Call call, @Nullable ShardRoute shard, long now) {
-        if (call.held || !call.policy.readsReplicas() || !call.traits.isRead()) {
+        if (!isReplicaRead(call)) {
             return false;
         }
         NodeAddress node = call.sentTo;
         return node == null
-                ? now - call.invokedAt < GRACE_NANOS
+                ? now - call.invokedAt < (call.held ? REROUTE_NANOS : GRACE_NANOS)
                 : shard == null || !node.equals(shard.primary.target());
     }
 
