@@ -36,6 +36,13 @@
     </dependency>
 
     <dependency>
+      <!-- What Lettuce's JSON commands need. -->
+      <groupId>com.fasterxml.jackson.core</groupId>
+      <artifactId>jackson-databind</artifactId>
+      <version>2.22.4</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <!-- What Lettuce's ConnectionPoolSupport needs. -->
       <groupId>org.apache.commons</groupId>
       <artifactId>commons-pool2</artifactId>

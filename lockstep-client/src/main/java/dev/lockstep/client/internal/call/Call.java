@@ -7,6 +7,7 @@ import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.RefusedException;
 import dev.lockstep.client.RepairPolicy;
 import dev.lockstep.client.StaleReadException;
+import dev.lockstep.client.internal.command.CommandNames;
 import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.ConditionalWrites;
 import dev.lockstep.client.internal.command.KeySpec;
@@ -31,7 +32,6 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.Locale;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.regex.Pattern;
@@ -472,7 +472,7 @@ public final class Call {
     }
 
     private boolean isScript() {
-        String name = name().toUpperCase(Locale.ROOT);
+        String name = CommandNames.of(command.getType());
         return name.startsWith("EVAL") || name.startsWith("FCALL");
     }
 

@@ -1,5 +1,6 @@
 package dev.lockstep.client.internal.call;
 
+import dev.lockstep.client.internal.command.CommandNames;
 import io.lettuce.core.output.CommandOutput;
 import io.lettuce.core.protocol.ProtocolKeyword;
 import java.nio.ByteBuffer;
@@ -64,6 +65,23 @@ public enum Join implements SplitCommand.Joining {
             target.complete(0);
         }
     },
+    /** OK if any shard has killed a script, and else NOTBUSY. */
+    KILLED {
+        @Override
+        public boolean accepts(String error) {
+            return error.startsWith("NOTBUSY");
+        }
+
+        @Override
+        public void play(List<Part> parts, CommandOutput<?, ?, ?> target) {
+            parts.stream()
+                    .map(Part::reply)
+                    .filter(reply -> !reply.hasError())
+                    .findFirst()
+                    .orElse(parts.get(0).reply())
+                    .replay(target);
+        }
+    },
     /** The first reply, since all are the same. */
     FIRST {
         @Override
@@ -72,8 +90,16 @@ public enum Join implements SplitCommand.Joining {
         }
     };
 
-    private static final Map<String, Join> OVER_KEYS =
-            Map.of("MGET", VALUES, "MSET", FIRST, "DEL", SUM, "UNLINK", SUM, "EXISTS", SUM, "TOUCH", SUM);
+    private static final Map<String, Join> OVER_KEYS = Map.ofEntries(
+            Map.entry("MGET", VALUES),
+            Map.entry("JSON.MGET", VALUES),
+            Map.entry("MSET", FIRST),
+            Map.entry("MSETEX", FIRST),
+            Map.entry("JSON.MSET", FIRST),
+            Map.entry("DEL", SUM),
+            Map.entry("UNLINK", SUM),
+            Map.entry("EXISTS", SUM),
+            Map.entry("TOUCH", SUM));
 
     private static final Map<String, Join> OVER_SHARDS = Map.ofEntries(
             Map.entry("DBSIZE", SUM),
@@ -82,6 +108,8 @@ public enum Join implements SplitCommand.Joining {
             Map.entry("FLUSHDB", FIRST),
             Map.entry("SCRIPT LOAD", FIRST),
             Map.entry("SCRIPT FLUSH", FIRST),
+            Map.entry("SCRIPT KILL", KILLED),
+            Map.entry("FUNCTION KILL", KILLED),
             Map.entry("SCRIPT EXISTS", ALL_TRUE),
             Map.entry("FUNCTION LOAD", FIRST),
             Map.entry("FUNCTION DELETE", FIRST),
@@ -93,12 +121,12 @@ public enum Join implements SplitCommand.Joining {
 
     /** How to join a command whose keys belong to several slots; null if it cannot be split. */
     public static @Nullable Join overKeys(ProtocolKeyword type) {
-        return OVER_KEYS.get(type.toString().toUpperCase(Locale.ROOT));
+        return OVER_KEYS.get(CommandNames.of(type));
     }
 
     /** How to join a command without keys that concerns every shard; null if one shard is enough. */
     public static @Nullable Join overShards(ProtocolKeyword type, List<ByteBuffer> arguments) {
-        String name = type.toString().toUpperCase(Locale.ROOT);
+        String name = CommandNames.of(type);
         Join join = OVER_SHARDS.get(name);
         if (join != null || arguments.isEmpty()) {
             return join;

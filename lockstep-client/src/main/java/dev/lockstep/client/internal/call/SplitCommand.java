@@ -17,6 +17,11 @@ public final class SplitCommand {
     /** Makes one reply of several. */
     public interface Joining {
         void play(List<Part> parts, CommandOutput<?, ?, ?> target);
+
+        /** Whether {@link #play} handles this error reply of a part. */
+        default boolean accepts(String error) {
+            return false;
+        }
     }
 
     private final RedisCommand<?, ?, ?> command;
@@ -60,12 +65,12 @@ public final class SplitCommand {
         }
     }
 
-    private static @Nullable Throwable failure(Part part) {
+    private @Nullable Throwable failure(Part part) {
         Throwable why = part.failure();
         if (why != null) {
             return why;
         }
-        return part.reply().hasError()
+        return part.reply().hasError() && !joining.accepts(part.reply().getError())
                 ? ExceptionFactory.createExecutionException(part.reply().getError())
                 : null;
     }

@@ -157,7 +157,7 @@ public record CommandTraits(
         if (keyword instanceof CommandType type) {
             return type == CommandType.CLIENT ? ofClient(command) : BY_TYPE.getOrDefault(type, UNKNOWN);
         }
-        String name = keyword.toString().toUpperCase(Locale.ROOT);
+        String name = CommandNames.of(keyword);
         return name.equals("CLIENT") ? ofClient(command) : named(name);
     }
 

@@ -1,8 +1,6 @@
 package dev.lockstep.client.internal.command;
 
-import io.lettuce.core.protocol.CommandType;
 import io.lettuce.core.protocol.ProtocolKeyword;
-import java.util.Locale;
 import java.util.function.BooleanSupplier;
 
 /** Commands that the server flags as writes, although their arguments or their reply may show that they change nothing. */
@@ -12,7 +10,7 @@ public final class ConditionalWrites {
 
     /** Whether the command only reads with these arguments. */
     public static boolean onlyReads(ProtocolKeyword type, Request request) {
-        return switch (nameOf(type)) {
+        return switch (CommandNames.of(type)) {
             case "GETEX" -> request.arguments().size() == 1;
             case "BITFIELD" -> !hasOption(request, 1, "SET") && !hasOption(request, 1, "INCRBY");
             case "SORT", "GEORADIUS", "GEORADIUSBYMEMBER" ->
@@ -23,18 +21,26 @@ public final class ConditionalWrites {
 
     /** Whether the reply means that an existing key was left alone, such as another client's lock. */
     public static boolean foundKeyTaken(ProtocolKeyword type, Request request, BooleanSupplier replyIsNilOrZero) {
-        return switch (nameOf(type)) {
+        return switch (CommandNames.of(type)) {
             case "SETNX", "MSETNX", "HSETNX", "RENAMENX" -> replyIsNilOrZero.getAsBoolean();
+            case "MSETEX" -> replyIsNilOrZero.getAsBoolean() && hasMsetexOption(request, "NX");
             case "SET" ->
                 replyIsNilOrZero.getAsBoolean() && hasOption(request, 2, "NX") && !hasOption(request, 2, "GET");
             default -> false;
         };
     }
 
-    static String nameOf(ProtocolKeyword type) {
-        return type instanceof CommandType listed
-                ? listed.name()
-                : type.toString().toUpperCase(Locale.ROOT);
+    /** Whether the command writes all its keys or none, by a condition that its parts could not check on their own. */
+    public static boolean isConditionalOnAllKeys(ProtocolKeyword type, Request request) {
+        return CommandNames.of(type).equals("MSETEX")
+                && (hasMsetexOption(request, "NX") || hasMsetexOption(request, "XX"));
+    }
+
+    private static boolean hasMsetexOption(Request request, String option) {
+        return hasOption(
+                request,
+                1 + 2 * KeySpec.COUNTED_PAIRS.places(request.arguments()).size(),
+                option);
     }
 
     private static boolean hasOption(Request request, int firstIndex, String option) {

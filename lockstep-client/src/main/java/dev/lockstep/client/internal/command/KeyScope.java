@@ -10,7 +10,7 @@ public enum KeyScope {
     ANY;
 
     public static KeyScope of(RedisCommand<?, ?, ?> command) {
-        String name = ConditionalWrites.nameOf(command.getType());
+        String name = CommandNames.of(command.getType());
         return switch (name) {
             case "PING", "ECHO", "TIME", "INFO", "ROLE", "COMMAND", "CLIENT", "CLUSTER" -> NONE;
             case "PUBLISH", "SPUBLISH", "PUBSUB", "MULTI", "DISCARD", "UNWATCH" -> NONE;

@@ -8,7 +8,6 @@ import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -26,6 +25,7 @@ public enum KeySpec {
     ALL_BUT_LAST,
     ALL_BUT_FIRST,
     EVERY_OTHER,
+    EVERY_THIRD,
     /** {@code numkeys key [key …]}. */
     COUNTED,
     /** {@code numkeys key value [key value …]}. */
@@ -60,9 +60,10 @@ public enum KeySpec {
                 ALL,
                 "MGET DEL UNLINK EXISTS TOUCH SINTER SUNION SDIFF SINTERSTORE SUNIONSTORE SDIFFSTORE PFCOUNT PFMERGE WATCH"
                         + " SSUBSCRIBE SUNSUBSCRIBE");
-        add(ALL_BUT_LAST, "BLPOP BRPOP BZPOPMIN BZPOPMAX");
+        add(ALL_BUT_LAST, "BLPOP BRPOP BZPOPMIN BZPOPMAX JSON.MGET");
         add(ALL_BUT_FIRST, "BITOP");
         add(EVERY_OTHER, "MSET MSETNX");
+        add(EVERY_THIRD, "JSON.MSET");
         add(COUNTED, "ZUNION ZINTER ZDIFF ZINTERCARD SINTERCARD LMPOP ZMPOP");
         add(COUNTED_PAIRS, "MSETEX");
         add(COUNTED_SECOND, "EVAL EVALSHA EVAL_RO EVALSHA_RO FCALL FCALL_RO BLMPOP BZMPOP");
@@ -86,15 +87,13 @@ public enum KeySpec {
 
     /** Where the command's keys are. For an unlisted command this is the first argument, as in nearly all commands. */
     public static KeySpec of(ProtocolKeyword keyword) {
-        KeySpec spec = keyword instanceof CommandType type
-                ? BY_TYPE.get(type)
-                : BY_NAME.get(keyword.toString().toUpperCase(Locale.ROOT));
+        KeySpec spec = keyword instanceof CommandType type ? BY_TYPE.get(type) : BY_NAME.get(CommandNames.of(keyword));
         return spec == null ? FIRST : spec;
     }
 
     /** Where the keys are that a write may change. That excludes its source keys, and the channel of SPUBLISH. */
     public static KeySpec written(ProtocolKeyword keyword) {
-        return switch (ConditionalWrites.nameOf(keyword)) {
+        return switch (CommandNames.of(keyword)) {
             case "SINTERSTORE", "SUNIONSTORE", "SDIFFSTORE", "ZINTERSTORE", "ZUNIONSTORE", "ZDIFFSTORE" -> FIRST;
             case "ZRANGESTORE", "GEOSEARCHSTORE", "PFMERGE" -> FIRST;
             case "COPY", "BITOP" -> SECOND;
@@ -116,6 +115,7 @@ public enum KeySpec {
             case ALL_BUT_LAST -> range(0, count - 1, 1);
             case ALL_BUT_FIRST -> range(1, count, 1);
             case EVERY_OTHER -> range(0, count, 2);
+            case EVERY_THIRD -> range(0, count, 3);
             case COUNTED -> counted(arguments, 0);
             case COUNTED_PAIRS -> countedPairs(arguments);
             case COUNTED_SECOND -> counted(arguments, 1);
@@ -128,6 +128,32 @@ public enum KeySpec {
             case FIRST_AND_STORE -> stored(arguments);
             case STORE -> stored(arguments).stream().skip(1).toList();
         };
+    }
+
+    /** How many arguments belong to each key, itself included. */
+    public int argumentsPerKey() {
+        return switch (this) {
+            case EVERY_OTHER, COUNTED_PAIRS -> 2;
+            case EVERY_THIRD -> 3;
+            default -> 1;
+        };
+    }
+
+    /**
+     * The arguments of the same command for only some of its keys. What follows the keys, such as a path or an expiry, is kept.
+     *
+     * @param keys indexes into {@code places}
+     */
+    public List<ByteBuffer> select(List<ByteBuffer> arguments, List<Integer> places, List<Integer> keys) {
+        List<ByteBuffer> selected = new ArrayList<>();
+        if (this == COUNTED_PAIRS) {
+            selected.add(StandardCharsets.US_ASCII.encode(String.valueOf(keys.size())));
+        }
+        for (int key : keys) {
+            selected.addAll(arguments.subList(places.get(key), places.get(key) + argumentsPerKey()));
+        }
+        selected.addAll(arguments.subList(places.get(places.size() - 1) + argumentsPerKey(), arguments.size()));
+        return selected;
     }
 
     private static List<Integer> range(int from, int to, int step) {

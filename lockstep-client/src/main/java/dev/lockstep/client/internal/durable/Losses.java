@@ -3,6 +3,7 @@ package dev.lockstep.client.internal.durable;
 import dev.lockstep.client.LostWrites;
 import dev.lockstep.client.RepairPolicy;
 import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.command.CommandNames;
 import dev.lockstep.client.internal.command.KeySpec;
 import dev.lockstep.client.internal.command.Request;
 import dev.lockstep.client.internal.history.Lineage;
@@ -66,7 +67,7 @@ public final class Losses {
             return;
         }
         KeySpec spec = KeySpec.written(call.command.getType());
-        if (spec != KeySpec.NONE || WITHOUT_KEYS.contains(call.command.getType().toString())) {
+        if (spec != KeySpec.NONE || WITHOUT_KEYS.contains(CommandNames.of(call.command.getType()))) {
             wrote(mark, call.request, spec, call.policy.repair());
         }
     }

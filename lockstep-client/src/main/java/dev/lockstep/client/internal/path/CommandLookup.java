@@ -1,6 +1,7 @@
 package dev.lockstep.client.internal.path;
 
 import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.command.CommandNames;
 import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.Request;
 import io.lettuce.core.RedisCommandExecutionException;
@@ -116,7 +117,7 @@ public final class CommandLookup {
             ProtocolKeyword type,
             Map<String, CompletableFuture<Flags>> pending,
             Consumer<RedisCommand<?, ?, ?>> sender) {
-        String name = type.toString().toUpperCase(Locale.ROOT);
+        String name = CommandNames.of(type);
         Flags cached = cache.get(name);
         if (cached != null || cache.size() >= MAX_NAMES) {
             return CompletableFuture.completedFuture(cached != null ? cached : Flags.NONE);

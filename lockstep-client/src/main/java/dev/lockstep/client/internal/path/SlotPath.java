@@ -5,7 +5,9 @@ import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.Join;
 import dev.lockstep.client.internal.call.Part;
 import dev.lockstep.client.internal.call.SplitCommand;
+import dev.lockstep.client.internal.command.CommandNames;
 import dev.lockstep.client.internal.command.CommandTraits;
+import dev.lockstep.client.internal.command.ConditionalWrites;
 import dev.lockstep.client.internal.command.KeySpec;
 import dev.lockstep.client.internal.command.Request;
 import dev.lockstep.client.internal.route.Routes;
@@ -54,10 +56,12 @@ public final class SlotPath {
         if (bySlot.size() == 1) {
             int slot = bySlot.keySet().iterator().next();
             CommandTraits exact =
-                    places.size() == 1 && Join.overKeys(command.getType()) != null ? traits.ofOneKey() : traits;
+                    places.equals(List.of(0)) && Join.overKeys(command.getType()) != null ? traits.ofOneKey() : traits;
             path.submit(path.call(command, request, exact, slot), null);
+        } else if (ConditionalWrites.isConditionalOnAllKeys(command.getType(), request)) {
+            throw crossSlot(command.getType(), bySlot.keySet());
         } else {
-            overSlots(command, traits, arguments, bySlot, spec == KeySpec.EVERY_OTHER ? 2 : 1);
+            overSlots(command, traits, arguments, places, bySlot);
         }
     }
 
@@ -76,21 +80,24 @@ public final class SlotPath {
             RedisCommand<?, ?, ?> command,
             CommandTraits traits,
             List<ByteBuffer> arguments,
-            Map<Integer, List<Integer>> bySlot,
-            int perKey) {
+            List<Integer> places,
+            Map<Integer, List<Integer>> bySlot) {
         Join join = Join.overKeys(command.getType());
         if (join == null) {
             throw crossSlot(command.getType(), bySlot.keySet());
         }
+        KeySpec spec = KeySpec.of(command.getType());
+        if (places.get(places.size() - 1) + spec.argumentsPerKey() > arguments.size()) {
+            throw new RefusedException(command.getType() + " was not sent: its last key has no value");
+        }
         SplitCommand whole = new SplitCommand(command, join);
         List<Call> calls = new ArrayList<>();
         bySlot.forEach((slot, keys) -> {
-            List<ByteBuffer> own = new ArrayList<>();
-            keys.forEach(key -> own.addAll(arguments.subList(key * perKey, (key + 1) * perKey)));
-            Request request = Request.of(command.getType(), own);
-            Part part = new Part(command.getType(), request, keys, () -> about(arguments, keys, perKey), whole);
+            Request request = Request.of(command.getType(), spec.select(arguments, places, keys));
+            Part part = new Part(command.getType(), request, keys, () -> about(arguments, places, keys), whole);
             whole.add(part);
-            calls.add(path.call(part, request, keys.size() == 1 ? traits.ofOneKey() : traits, slot));
+            calls.add(path.call(
+                    part, request, keys.size() == 1 && places.get(0) == 0 ? traits.ofOneKey() : traits, slot));
         });
         calls.forEach(call -> path.submit(call, null));
     }
@@ -115,10 +122,10 @@ public final class SlotPath {
                 + " {user1}:cart and {user1}:orders");
     }
 
-    private static String about(List<ByteBuffer> arguments, List<Integer> keys, int perKey) {
+    private static String about(List<ByteBuffer> arguments, List<Integer> places, List<Integer> keys) {
         return keys.stream()
                         .limit(KEYS_NAMED)
-                        .map(key -> text(arguments.get(key * perKey)))
+                        .map(key -> text(arguments.get(places.get(key))))
                         .collect(Collectors.joining(", "))
                 + (keys.size() > KEYS_NAMED ? ", …" : "");
     }
@@ -138,10 +145,22 @@ public final class SlotPath {
             whole.add(part);
             path.submit(path.call(part, step, traits, -1), scan.shard());
         } else if (join == null) {
-            path.submit(path.call(command, request, traits, -1), null);
+            path.submit(path.call(command, request, traits, namedSlot(command.getType(), arguments)), null);
         } else {
             overShards(command, request, traits, join);
         }
+    }
+
+    /** The slot whose keys a CLUSTER command asks for; -1 for any other command, and for a slot that the server will refuse. */
+    private static int namedSlot(ProtocolKeyword type, List<ByteBuffer> arguments) {
+        if (arguments.size() < 2
+                || !CommandNames.of(type).equals("CLUSTER")
+                || !text(arguments.get(0)).matches("(?i)(COUNT|GET)KEYSINSLOT")) {
+            return -1;
+        }
+        String digits = text(arguments.get(1));
+        int slot = digits.matches("[0-9]{1,5}") ? Integer.parseInt(digits) : -1;
+        return slot < KeySlot.COUNT ? slot : -1;
     }
 
     private void overShards(RedisCommand<?, ?, ?> command, Request request, CommandTraits traits, Join join) {

@@ -1,0 +1,16 @@
+package dev.lockstep.client.internal.command;
+
+import io.lettuce.core.protocol.CommandType;
+import io.lettuce.core.protocol.ProtocolKeyword;
+import java.util.Locale;
+
+/** The names by which the client's tables know commands. */
+public final class CommandNames {
+
+    private CommandNames() {}
+
+    /** The name on the wire, in upper case. An application's own keyword may have any case. */
+    public static String of(ProtocolKeyword type) {
+        return type instanceof CommandType ? type.toString() : type.toString().toUpperCase(Locale.ROOT);
+    }
+}
