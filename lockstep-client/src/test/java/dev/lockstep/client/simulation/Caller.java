@@ -35,7 +35,8 @@ final class Caller {
         REPLICA,
         SESSION,
         BOUNDED,
-        NEAR_CACHE
+        NEAR_CACHE,
+        PRIMARY_PREFERRED
     }
 
     /** The bound of staleness, and the lease of a near cache. */
@@ -55,6 +56,9 @@ final class Caller {
 
     /** Whether it has chosen {@code OnRollback.FAIL} for its view. */
     boolean failsOnRollback;
+
+    /** Such a caller goes on while the others wait for their writes. */
+    boolean onlyReads;
 
     private final Simulation simulation;
     private final World world;
@@ -93,6 +97,7 @@ final class Caller {
         view = switch (reads) {
             case PRIMARY -> primary;
             case REPLICA -> replica;
+            case PRIMARY_PREFERRED -> primary.reading(Consistency.primaryPreferred());
             case SESSION, NEAR_CACHE -> primary.reading(Consistency.session());
             case BOUNDED -> (number % 2 == 0 ? primary : replica).reading(Consistency.boundedStaleness(BOUND));
         };
@@ -127,7 +132,7 @@ final class Caller {
         if (sight.session != null && world.oneIn(simulation.manyTokens ? 3 : 15)) {
             continueFromToken(world.oneOf(simulation.callers));
         }
-        if (world.oneIn(simulation.manyExclusives ? 4 : 25)) {
+        if (!onlyReads && world.oneIn(simulation.manyExclusives ? 4 : 25)) {
             callExclusively(world.oneOf(Servers.KEYS));
             return;
         }
@@ -135,7 +140,7 @@ final class Caller {
         open++;
         for (int i = world.oneIn(4) ? 2 + world.below(5) : 1; i > 0; i--) {
             String key = world.oneIn(3) ? world.oneOf(Servers.KEYS) : favourite;
-            int dice = world.below(number % 2 == 1 && world.focuses("readers") ? 10 : 20);
+            int dice = world.below(onlyReads || (number % 2 == 1 && world.focuses("readers")) ? 10 : 20);
             if (dice < 9) {
                 call(nearCache == null ? Operation.Kind.GET : Operation.Kind.NEAR_GET, List.of(key), view.async());
             } else if (dice < 10) {
@@ -161,6 +166,7 @@ final class Caller {
             world.say(() -> this + " continues a new session from the token of " + other + ": "
                     + token.replaceAll("~0+(?=\\d)", "~"));
             use(client.newSession());
+            sight.hasToken = true;
             sight.seen.addAll(theirs.forToken(count, world.now()));
             sight.session.continueFrom(SessionToken.parse(token));
         } catch (StaleReadException noPrimary) {

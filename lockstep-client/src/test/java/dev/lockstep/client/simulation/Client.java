@@ -36,8 +36,10 @@ import java.util.concurrent.TimeoutException;
 /** One process of the application: a real client, its network, and what its listener has heard. */
 final class Client {
 
-    private static final Deployment DIRECT =
-            Deployment.parse("redis://server:7000?timeout=500ms&socketTimeout=30ms&connectTimeout=80ms");
+    private static final String TIMEOUTS = "?timeout=500ms&socketTimeout=30ms&connectTimeout=80ms";
+    private static final Deployment DIRECT = Deployment.parse("redis://server:7000" + TIMEOUTS);
+    private static final Deployment MODELLED =
+            Deployment.parse("redis-sentinel://sentinel:26379" + TIMEOUTS + "#shard-0");
     private static final Map<List<NodeAddress>, Deployment> BY_SEEDS = new ConcurrentHashMap<>();
 
     // Shared, since their stack traces would take much of the simulation's time.
@@ -62,6 +64,7 @@ final class Client {
     final SimulatedLockstep lockstep;
     final Limits limits;
     final Learns learns;
+    final Availability availability;
 
     /** Null if nobody judges this client. */
     final Promises promises;
@@ -145,7 +148,8 @@ final class Client {
         this.number = number;
         this.limits = limits;
         this.learns = learns;
-        this.deployment = watched == null ? DIRECT : watched;
+        this.availability = new Availability(servers, this);
+        this.deployment = watched == null ? MODELLED : watched;
         this.shared = new Sight(null, learns);
         this.cutOffUntil = new long[servers.all.size()];
         this.roundTripFrom = new long[servers.all.size()];
@@ -162,7 +166,7 @@ final class Client {
                 learns == Learns.BY_LISTENER ? new FullListener() : new Listener(),
                 learns == Learns.BY_EXCEPTION ? OnRollback.FAIL : OnRollback.REPORT);
         if (topology instanceof Watcher model) {
-            model.poll();
+            world.later(0, model::poll); // after any fault with which it starts
         }
     }
 
@@ -220,7 +224,10 @@ final class Client {
         return connected;
     }
 
-    void answered(Socket.Request request) {
+    void answered(Socket socket, Socket.Request request) {
+        if (promises != null) {
+            availability.replied(socket, request);
+        }
         int from = request.ranOn.number;
         roundTripFrom[from] = Math.max(roundTripFrom[from], request.sentAt);
     }

@@ -45,7 +45,12 @@ final class Faults {
             new Kind("move-slot", IN_CLUSTER, (faults, server, lasts) -> faults.moveSlot()),
             new Kind("refuse", AT_ENDPOINT, (faults, server, lasts) -> faults.refuse(lasts)),
             new Kind("flap", AT_ENDPOINT, (faults, server, lasts) -> faults.flap(lasts)),
-            new Kind("upstream", AT_PROXY, (faults, server, lasts) -> faults.failAtProxy(lasts)));
+            new Kind("upstream", AT_PROXY, (faults, server, lasts) -> faults.failAtProxy(lasts)),
+            new Kind("outage", AT_ENDPOINT.negate(), Faults::outage),
+            new Kind(
+                    "start",
+                    AT_ENDPOINT.negate(),
+                    (faults, server, lasts) -> faults.cutOff(faults.simulation.startClient(), server, lasts)));
 
     interface Cause {
         /** Returns false if this fault is not possible now. */
@@ -55,6 +60,7 @@ final class Faults {
     record Kind(String name, Predicate<Servers> fits, Cause cause) {}
 
     private final List<Kind> kinds;
+    private final Simulation simulation;
     private final World world;
     private final Servers servers;
     private final List<Client> clients;
@@ -65,7 +71,10 @@ final class Faults {
     /** How many steps of faults are still to come. */
     int pending;
 
-    Faults(World world, Servers servers, List<Client> clients, Draw draw) {
+    Faults(Simulation simulation, List<Client> clients, Draw draw) {
+        this.simulation = simulation;
+        this.world = simulation.world;
+        this.servers = simulation.servers;
         List<Kind> fitting = KINDS.subList(0, draw.faultKinds()).stream()
                 .filter(kind -> kind.fits.test(servers))
                 .toList();
@@ -73,8 +82,7 @@ final class Faults {
                 .filter(kind -> draw.focus().contains(kind.name))
                 .toList();
         this.kinds = named.isEmpty() ? fitting : named;
-        this.world = world;
-        this.servers = servers;
+
         this.clients = clients;
     }
 
@@ -103,19 +111,37 @@ final class Faults {
         }
     }
 
+    /** As with Redis' default timeouts, the failover comes after most calls have timed out. Readers and processes start meanwhile. */
+    private boolean outage(Server server, long lasts) {
+        long detectionNanos = 400 * MILLIS;
+        after(world.upTo(50 * MILLIS), () -> simulation.startCaller(world.oneOf(clients)).onlyReads = true);
+        if (world.oneIn(2, "late-client")) {
+            after(world.upTo(detectionNanos), simulation::startClient);
+        }
+        return world.oneIn(2, "frozen") ? freeze(server, detectionNanos, lasts) : kill(server, detectionNanos, lasts);
+    }
+
     private boolean kill(Server server, long lasts) {
+        return kill(server, 0, lasts);
+    }
+
+    private boolean kill(Server server, long detectionNanos, long lasts) {
         world.say(() -> "FAULT: " + server + " dies");
         server.kill();
-        failOverSoon(server);
-        after(lasts, () -> servers.restartEmpty(server));
+        after(detectionNanos, () -> failOverSoon(server));
+        after(detectionNanos + lasts, () -> servers.restartEmpty(server));
         return true;
     }
 
     private boolean freeze(Server server, long lasts) {
+        return freeze(server, 0, lasts);
+    }
+
+    private boolean freeze(Server server, long detectionNanos, long lasts) {
         world.say(() -> "FAULT: " + server + " freezes");
         server.frozen = true;
-        failOverSoon(server);
-        after(lasts, () -> {
+        after(detectionNanos, () -> failOverSoon(server));
+        after(detectionNanos + lasts, () -> {
             world.say(() -> server + " thaws");
             server.frozen = false;
             servers.recover();
@@ -254,6 +280,7 @@ final class Faults {
 
     private boolean clusterDown(long lasts) {
         world.say(() -> "FAULT: the cluster is down");
+        servers.wasDown = true;
         for (Server server : servers.all) {
             server.clusterDown = true;
             after(lasts + world.upTo(5 * MILLIS), () -> server.clusterDown = false);

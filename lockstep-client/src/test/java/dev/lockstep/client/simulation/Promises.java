@@ -46,6 +46,7 @@ final class Promises {
 
     void called(Operation call, Duration timeout) {
         world.say(() -> call + " begins");
+        call.caller.client.availability.called(call);
         world.later(timeout.toNanos() + 1, () -> require(!call.isOpen(), 7, () -> call + " has outlived its timeout"));
     }
 

@@ -41,6 +41,12 @@ final class Servers {
     /** Whether a demoted primary has been promoted again. Its old connections may have outlived both. */
     boolean promotedAgain;
 
+    /** Whether any shard has had a failover or a restart of its primary. */
+    boolean primaryHasChanged;
+
+    /** Whether the cluster has ever refused calls with CLUSTERDOWN. */
+    boolean wasDown;
+
     /** The slots that have begun to move. */
     final BitSet moved = new BitSet();
 
@@ -166,6 +172,7 @@ final class Servers {
     }
 
     private void primaryChanged(Server primary) {
+        primaryHasChanged = true;
         for (Write write : writes) {
             write.lost |= write.server.shard == primary.shard && !write.isIn(primary.newest);
             if (write.lost && write.ofMove) {

@@ -20,6 +20,7 @@ final class Sight {
     final List<Seen> seen = new ArrayList<>();
 
     long rolledBackAt = -1;
+    boolean hasToken;
 
     private final Client.Learns learns;
 

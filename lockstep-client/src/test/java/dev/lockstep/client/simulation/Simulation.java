@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 
-/** One history: a deployment, one or two clients, at least 100 calls of several callers, and at least two faults. */
+/** One history: a deployment, a few clients, at least 100 calls of several callers, and at least two faults. */
 final class Simulation {
 
     /** After the last fault, a client must work again within this time. A half-open connection takes it two seconds. */
@@ -64,7 +64,7 @@ final class Simulation {
             world.say(() -> "In front of it is " + servers.endpoint);
         }
         promises = new Promises(world, servers);
-        faults = new Faults(world, servers, clients, draw);
+        faults = new Faults(this, clients, draw);
     }
 
     /** Returns the first broken promise; null if the client has kept them all. */
@@ -115,6 +115,23 @@ final class Simulation {
         }
         promises.atRest();
         return world.broken();
+    }
+
+    /** Starts one more process, with two callers. */
+    Client startClient() {
+        Client client = Client.any(servers, promises, clients.size() + 1);
+        clients.add(client);
+        startCaller(client).onlyReads = true;
+        startCaller(client);
+        return client;
+    }
+
+    Caller startCaller(Client client) {
+        Caller caller = new Caller(this, client, callers.size() + 1);
+        callers.add(caller);
+        busy++;
+        caller.start(CALLS / 8);
+        return caller;
     }
 
     /** Lets time pass until the condition holds. False if that takes too long. */

@@ -229,6 +229,10 @@ final class Socket implements Connection {
         repliesStallUntil = Math.max(repliesStallUntil, repliesUntil);
     }
 
+    boolean isStalled() {
+        return dropped || world.now() < Math.max(requestsStallUntil, repliesStallUntil);
+    }
+
     /** The server drops what it has not read. Replies that it has not yet written may get lost too. */
     void closeAtServer() {
         closedAtServer = true;
@@ -345,7 +349,7 @@ final class Socket implements Connection {
             if (message instanceof Request request) {
                 onRead.run();
                 unanswered.poll();
-                client.answered(request);
+                client.answered(this, request);
                 if (request.operation != null) {
                     request.operation.answered(request);
                 }

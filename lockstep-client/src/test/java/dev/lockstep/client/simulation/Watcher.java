@@ -91,6 +91,10 @@ final class Watcher implements TopologySource {
     private boolean probe(Server server) {
         Node before = nodes[server.number];
         if (!server.runs() || !client.reaches(server)) {
+            if (before == null) {
+                nodes[server.number] = new Node(server.address, null, null, false, "no answer", null, true);
+                return true;
+            }
             nodes[server.number] =
                     new Node(server.address, before.runId(), before.info(), false, "no answer", null, true);
             return before.reachable();
@@ -110,7 +114,8 @@ final class Watcher implements TopologySource {
     private void publish() {
         List<Shard> shards = new ArrayList<>();
         for (Server primary : believed) {
-            Node first = nodes[primary.number].info().role() == Role.PRIMARY ? nodes[primary.number] : null;
+            ReplicationInfo info = nodes[primary.number].info();
+            Node first = info != null && info.role() == Role.PRIMARY ? nodes[primary.number] : null;
             List<Node> replicas = new ArrayList<>();
             servers.ofShard(primary.shard).forEach(server -> replicas.add(nodes[server.number]));
             replicas.remove(first);
@@ -170,7 +175,8 @@ final class Watcher implements TopologySource {
     @Override
     public void learn(NodeAddress node, ReplicationInfo seen) {
         ReplicationInfo known = nodes[servers.at(node).number].info();
-        if (known.role() != seen.role()
+        if (known == null
+                || known.role() != seen.role()
                 || !known.position().history().equals(seen.position().history())) {
             suspect(node, "news");
         }

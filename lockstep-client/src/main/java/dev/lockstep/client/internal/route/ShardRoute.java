@@ -305,8 +305,8 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
      * @param initial whether the client knows of no earlier owner
      */
     void slotArrives(boolean initial) {
-        // A client that starts during an outage has seen no key elsewhere, and has no primary to ask.
-        if (!initial || primary.target() != null) {
+        // A client that has just started has seen no key elsewhere, so its reads need not wait for its first link.
+        if (!initial || history.lineage() != null) {
             history.slotArrives(primary.now());
         }
     }
@@ -367,6 +367,9 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     public void movedTo(NodeLink link, Mark afterwards) {
         if (history.movedTo(link.address, afterwards)) {
             routes.reportLossAt(this);
+        }
+        if (context.slotsMove && history.arrival() == null) {
+            history.slotArrives(afterwards); // the initial slots
         }
         String process = link.identity.process();
         blocking.movedTo(process);
