@@ -100,22 +100,23 @@ final class FactoryReplacer
 
     private LockstepConnectionFactory over(LettuceConnectionFactory plain) {
         LockstepProperties own = beans.getBean(LockstepProperties.class);
-        FailoverProperties failover = beans.getBean(FailoverProperties.class);
+        ClientProperties client = beans.getBean(ClientProperties.class);
         ObjectProvider<LockstepCustomizer> customizers = beans.getBeanProvider(LockstepCustomizer.class);
-        IgnoredSettings.tell(environment, plain.getClientConfiguration(), own, failover);
-        Views views = Views.of(own, plain.getClientConfiguration().getReadFrom());
+        IgnoredSettings.tell(environment, plain.getClientConfiguration(), own, client);
+        Views views = Views.of(own, plain.getClientConfiguration().getReadFrom(), client.preferReplicas());
         Deployment.Builder where = ListedNodes.addTo(FactoryDeployment.of(plain, own), environment)
-                .holdWhenIsolated(failover.holdWhenIsolated());
+                .holdWhenIsolated(client.holdWhenIsolated());
         customizers.orderedStream().forEach(customizer -> customizer.customize(where));
         Deployment deployment = where.build();
         Lockstep.Builder builder = Lockstep.builder(deployment)
                 .onRollback(own.onRollback())
-                .waitForFailover(failover.waitForFailover())
+                .waitForFailover(client.waitForFailover())
                 .heldCalls(own.held().calls())
                 .heldBytes(own.held().size().toBytes());
-        Optional.ofNullable(failover.maxWaitingThreads()).ifPresent(builder::maxWaitingThreads);
+        Optional.ofNullable(client.maxWaitingThreads()).ifPresent(builder::maxWaitingThreads);
         plain.getClientConfiguration().getClientResources().ifPresent(builder::clientResources);
-        beans.getBean(KeyTimeoutProperties.class).keyTimeout().forEach(builder::keyTimeout);
+        client.keyTimeout().forEach(builder::keyTimeout);
+        views.preference().accept(builder);
         KeyEventSetting events = new KeyEventSetting();
         builder.listener(events);
         beans.getBeanProvider(LockstepListener.class).orderedStream().forEach(builder::listener);

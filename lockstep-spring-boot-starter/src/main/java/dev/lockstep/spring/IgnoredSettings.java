@@ -46,9 +46,9 @@ final class IgnoredSettings {
             Environment environment,
             LettuceClientConfiguration client,
             LockstepProperties own,
-            FailoverProperties failover) {
+            ClientProperties properties) {
         String callTimeout = own.timeout().toMillis() + " ms"
-                + (failover.waitForFailover() ? ", or as long as a failover needs" : "");
+                + (properties.waitForFailover() ? ", or as long as a failover needs" : "");
         List<String> set = NAMES.stream()
                 .map(PREFIX::concat)
                 .filter(environment::containsProperty)

@@ -28,7 +28,7 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
             "org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration" // Spring Boot 4
         })
 @ConditionalOnBooleanProperty(name = "lockstep.enabled", matchIfMissing = true)
-@EnableConfigurationProperties({LockstepProperties.class, KeyTimeoutProperties.class, FailoverProperties.class})
+@EnableConfigurationProperties({LockstepProperties.class, ClientProperties.class})
 @ImportRuntimeHints(NativeHints.class)
 public class LockstepAutoConfiguration {
 

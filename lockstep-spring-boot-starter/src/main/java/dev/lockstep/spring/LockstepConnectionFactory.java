@@ -88,6 +88,11 @@ public class LockstepConnectionFactory extends FactorySettings {
         return lockstep;
     }
 
+    /** Whether the properties allow replicas to answer the reads of this factory. */
+    public boolean readsFromReplicas() {
+        return views.readFromReplicas();
+    }
+
     Deployment deployment() {
         return deployment;
     }

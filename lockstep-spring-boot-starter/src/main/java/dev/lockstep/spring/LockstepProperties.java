@@ -64,7 +64,9 @@ public record LockstepProperties(
         /** Whichever copy has what was seen. */
         SESSION,
         /** A replica that has what was seen; the primary only if none has. */
-        REPLICA
+        REPLICA,
+        /** The primary; while that is unavailable, a replica that has what was seen. */
+        PRIMARY_PREFERRED
     }
 
     /**

@@ -9,26 +9,60 @@ import dev.lockstep.spring.LockstepProperties.Reads;
 import io.lettuce.core.ReadFrom;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.util.StringUtils;
 
-/** The views that the properties ask for. */
-record Views(LockstepProperties properties, Reads reads) {
+/**
+ * The views that the properties ask for.
+ *
+ * @param preference tells the client which replicas to prefer
+ */
+record Views(LockstepProperties properties, Reads reads, Consumer<Lockstep.Builder> preference) {
+
+    private static final Logger log = LoggerFactory.getLogger(Views.class);
 
     private static final Set<ReadFrom> FROM_PRIMARY = Set.of(ReadFrom.UPSTREAM, ReadFrom.UPSTREAM_PREFERRED);
     private static final Set<ReadFrom> FROM_REPLICAS = Set.of(ReadFrom.REPLICA, ReadFrom.REPLICA_PREFERRED);
 
     /** @param readFrom the application's setting for Lettuce; reads stay at least as fresh as with it */
-    static Views of(LockstepProperties properties, Optional<ReadFrom> readFrom) {
+    static Views of(LockstepProperties properties, Optional<ReadFrom> readFrom, @Nullable String preferReplicas) {
         Reads reads = properties.view();
         boolean propagated = properties.session().propagation() != Propagation.NONE;
-        if (properties.staleness() != null && (reads == Reads.PRIMARY || propagated)) {
+        if (properties.staleness() != null
+                && (reads == Reads.PRIMARY || reads == Reads.PRIMARY_PREFERRED || propagated)) {
             throw new IllegalArgumentException("lockstep.staleness is given beside "
-                    + (propagated ? "lockstep.session.propagation" : "lockstep.view=primary")
+                    + (propagated
+                            ? "lockstep.session.propagation"
+                            : reads == Reads.PRIMARY ? "lockstep.view=primary" : "lockstep.view=primary-preferred")
                     + ", which promises something else; leave out one of the two");
         }
         if (reads == null) {
             reads = propagated ? Reads.SESSION : readFrom.map(Views::asLettuce).orElse(Reads.PRIMARY);
         }
-        return new Views(properties, reads);
+        if (reads == Reads.PRIMARY && properties.staleness() == null) {
+            if (properties.view() == null && readFrom.equals(Optional.of(ReadFrom.UPSTREAM_PREFERRED))) {
+                log.warn(
+                        "With read-from=upstream-preferred, Lockstep reads only from the primary, and reads wait for a failover. To read"
+                                + " from a replica meanwhile, set lockstep.view=primary-preferred. To keep waiting, set lockstep.view=primary");
+            } else if (StringUtils.hasText(preferReplicas)) {
+                log.warn(
+                        "lockstep.prefer-replicas is set, but the primary answers all reads. Set lockstep.view=session");
+            }
+        }
+        return new Views(properties, reads, builder -> {
+            if (preferReplicas != null && !preferReplicas.isBlank()) {
+                builder.preferReplicas(preferReplicas);
+            } else {
+                readFrom.ifPresent(builder::preferReplicas);
+            }
+        });
+    }
+
+    boolean readFromReplicas() {
+        return reads != Reads.PRIMARY || properties.staleness() != null;
     }
 
     private static Reads asLettuce(ReadFrom readFrom) {
@@ -44,12 +78,18 @@ record Views(LockstepProperties properties, Reads reads) {
                     case PRIMARY -> lockstep.primary();
                     case SESSION -> lockstep.session();
                     case REPLICA -> lockstep.replica();
+                    case PRIMARY_PREFERRED -> lockstep.primaryPreferred();
                 });
     }
 
     /** For the calls of one request. Never waits for a replica, since the request's token may ask for what does not exist. */
     View<String, String> of(Session session) {
-        return with(reads == Reads.PRIMARY ? session.primary() : session.session());
+        return with(
+                switch (reads) {
+                    case PRIMARY -> session.primary();
+                    case PRIMARY_PREFERRED -> session.primaryPreferred();
+                    case SESSION, REPLICA -> session.session();
+                });
     }
 
     /** For the calls of one request whose token cannot be checked against these servers. */

@@ -52,7 +52,7 @@ class PropertiesTest {
     }
 
     private static Reads reads(Map<String, String> given, ReadFrom readFrom) {
-        return Views.of(properties(given), Optional.ofNullable(readFrom)).reads();
+        return Views.of(properties(given), Optional.ofNullable(readFrom), null).reads();
     }
 
     @Test

@@ -1,5 +1,6 @@
 package dev.lockstep.spring.cache;
 
+import dev.lockstep.spring.internal.PinnedKeyCache;
 import java.nio.charset.StandardCharsets;
 
 /**
@@ -26,7 +27,6 @@ record CacheScope(LockstepCache cache, String pattern, boolean hasPrefix) {
 
     /** Whether the caller clears several prefixes, for example as the tenant {@code *}. A star in the cache's name means itself. */
     boolean hasWildcardPrefix() {
-        return pattern.indexOf('*') != pattern.lastIndexOf('*')
-                && !cache.getName().contains("*");
+        return PinnedKeyCache.hasWildcardPrefix(pattern) && !cache.getName().contains("*");
     }
 }

@@ -18,6 +18,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.springframework.cache.support.SimpleValueWrapper;
 import org.springframework.core.NestedExceptionUtils;
 import org.springframework.data.redis.cache.CacheStatisticsCollector;
 import org.springframework.data.redis.cache.RedisCache;
@@ -58,6 +59,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
     private final Outages outages;
     private final @Nullable NearValues near;
     private final BooleanSupplier hasDatabaseCache;
+    private final PendingChanges pending = new PendingChanges();
 
     /**
      * @param near what is kept of it in this JVM; null if nothing is
@@ -100,9 +102,17 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
     @Override
     protected @Nullable Object lookup(Object key) {
         byte[] name = nameOf(key);
+        PendingChanges.Change change = pending.find(name);
+        if (change != null) {
+            return counted(change.value());
+        }
         Session session = near == null ? null : common.factory().session();
         Tracked<NearValue> there = near == null ? null : near.find(name, session);
-        return there != null ? counted(there.value()) : outages.read(name, () -> ask(key, name, session));
+        Object found = there != null ? counted(there.value()) : outages.read(name, () -> ask(key, name, session));
+        if (found == null && outages.lacksPrimary(name)) {
+            outages.missedWithoutPrimary(scope(), name);
+        }
+        return found;
     }
 
     private @Nullable Object ask(Object key, byte[] name, @Nullable Session session) {
@@ -137,6 +147,10 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
     @Override
     public CompletableFuture<ValueWrapper> retrieve(Object key) {
         byte[] name = nameOf(key);
+        PendingChanges.Change change = pending.find(name);
+        if (change != null) {
+            return outages.readLater(name, CompletableFuture.completedFuture(toValueWrapper(counted(change.value()))));
+        }
         Session session = near == null ? null : common.factory().session();
         Tracked<NearValue> there = near == null ? null : near.find(name, session);
         if (there != null) {
@@ -145,7 +159,17 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
         if (outages.bypasses(name)) {
             return CompletableFuture.completedFuture(null);
         }
-        return outages.readLater(name, askLater(key, name, session));
+        CompletableFuture<@Nullable ValueWrapper> read = askLater(key, name, session);
+        if (outages.lacksPrimary(name)) {
+            CacheScope scope = scope();
+            read = read.thenApply(found -> {
+                if (found == null) {
+                    outages.missedWithoutPrimary(scope, name);
+                }
+                return found;
+            });
+        }
+        return outages.readLater(name, read);
     }
 
     private CompletableFuture<@Nullable ValueWrapper> askLater(Object key, byte[] name, @Nullable Session session) {
@@ -284,14 +308,25 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
     public void put(Object key, @Nullable Object value) {
         byte[] name = nameOf(key);
         byte[] bytes = bytesOf(value);
-        common.loads().overtake(name);
+        supersede(name);
         if (BlockingThreads.here()) {
             Duration life = Expiries.of(this, key, value);
             outages.write(scope(), name, () -> store(name, bytes, life));
         } else {
-            writeLater(key, name, value, bytes);
+            addPending(name, new NearValue(bytes), writeLater(key, name, value, bytes));
         }
         forget(name);
+    }
+
+    private void supersede(byte[] name) {
+        common.loads().overtake(name);
+        pending.supersede(name);
+    }
+
+    private void addPending(byte[] name, @Nullable NearValue value, CompletableFuture<?> answered) {
+        if (near != null || common.factory().readsFromReplicas()) { // otherwise reads queue behind the change
+            pending.add(name, new PendingChanges.Change(value, answered));
+        }
     }
 
     private void store(byte[] name, byte[] bytes, Duration life) {
@@ -319,13 +354,19 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
 
     @Override
     public @Nullable ValueWrapper putIfAbsent(Object key, @Nullable Object value) {
-        ValueWrapper there = super.putIfAbsent(key, value);
-        if (there != null && there.get() == null && super.lookup(key) == null) { // an entry of a database cache
-            remove(nameOf(key));
-            there = super.putIfAbsent(key, value);
+        if (value == null && !isAllowNullValues()) {
+            return get(key);
         }
-        forget(nameOf(key));
-        return there;
+        byte[] name = nameOf(key);
+        byte[] bytes = bytesOf(value);
+        Duration life = Expiries.of(this, key, value);
+        byte[] there = getCacheWriter().putIfAbsent(getName(), name, bytes, life);
+        if (there != null && !isOwnFormat(there)) {
+            remove(name);
+            there = getCacheWriter().putIfAbsent(getName(), name, bytes, life);
+        }
+        forget(name);
+        return there == null ? null : new SimpleValueWrapper(fromStoreValue(deserializeCacheValue(there)));
     }
 
     @Override
@@ -334,11 +375,11 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
     }
 
     private void evict(CacheScope scope, byte[] name) {
-        common.loads().overtake(name);
+        supersede(name);
         if (BlockingThreads.here()) {
             outages.write(scope, name, () -> remove(name));
         } else {
-            outages.writeLater(scope, name, () -> removeLater(name));
+            addPending(name, null, outages.writeLater(scope, name, () -> removeLater(name)));
         }
         forget(name);
     }
@@ -363,7 +404,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
     public boolean evictIfPresent(Object key) {
         boolean[] removed = {false};
         byte[] name = nameOf(key);
-        common.loads().overtake(name);
+        supersede(name);
         outages.write(scope(), name, () -> removed[0] = remove(name));
         forget(name);
         return removed[0];
@@ -423,6 +464,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
 
     @Override
     public void clear(String keyPattern) {
+        pending.supersedeAll();
         super.clear(keyPattern);
         forgetAll(scope());
     }
@@ -435,6 +477,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
 
     private void invalidate(CacheScope scope) {
         common.loads().overtakeAll(scope);
+        pending.supersedeAll();
         outages.empty(scope);
         forgetAll(scope);
     }

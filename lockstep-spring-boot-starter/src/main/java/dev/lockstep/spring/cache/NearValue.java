@@ -39,7 +39,7 @@ final class NearValue {
     private final byte[] bytes;
     private volatile @Nullable Object shared;
 
-    private NearValue(byte[] bytes) {
+    NearValue(byte[] bytes) {
         this.bytes = bytes;
     }
 

@@ -3,14 +3,16 @@ package dev.lockstep.spring.cache;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.spring.LockstepConnectionFactory;
 import java.nio.ByteBuffer;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.data.redis.connection.RedisConnection;
 
-/** The keys that this process must remove from a shard before it reads from it again. Thread-safe. */
+/** The keys that this process must remove from a shard before it reads them again. Thread-safe. */
 final class Outage {
 
     private static final Logger log = LoggerFactory.getLogger(Outage.class);
@@ -20,12 +22,22 @@ final class Outage {
 
     private static final int REMOVED_TOGETHER = 500;
 
+    /** Replicas may lack the last writes to a few keys. If reads of this many fail, the others are not tried either. */
+    private static final int MAX_UNREADABLE_KEYS = 8;
+
     private final LockstepConnectionFactory factory;
     private final byte[] probe;
     private final PendingClears pendingClears;
 
     @GuardedBy("this")
     private final Set<ByteBuffer> changed = new LinkedHashSet<>();
+
+    /** The keys whose removal is under way. */
+    @GuardedBy("this")
+    private Set<ByteBuffer> removing = Set.of();
+
+    @GuardedBy("this")
+    private final Set<ByteBuffer> unreadable = new HashSet<>();
 
     /** The scopes whose keys found no room. */
     @GuardedBy("this")
@@ -35,12 +47,38 @@ final class Outage {
     private boolean over;
 
     private volatile boolean takesWrites;
+    private final AtomicBoolean callFailed = new AtomicBoolean();
 
     /** @param probe a key whose shard is back once it can be read */
     Outage(LockstepConnectionFactory factory, byte[] probe, PendingClears pendingClears) {
         this.factory = factory;
         this.probe = probe;
         this.pendingClears = pendingClears;
+    }
+
+    /** False while the outage is known only from the topology. It then defers only the changes of keys that it has noted. */
+    boolean hasFailedCall() {
+        return callFailed.get();
+    }
+
+    /** Returns whether this is the first. */
+    boolean callFailed() {
+        return !callFailed.getAndSet(true);
+    }
+
+    synchronized void readFailed(byte[] key) {
+        if (unreadable.size() < MAX_UNREADABLE_KEYS) {
+            unreadable.add(ByteBuffer.wrap(key));
+        }
+    }
+
+    synchronized boolean hasNoted(byte[] key) {
+        ByteBuffer name = ByteBuffer.wrap(key);
+        return changed.contains(name) || removing.contains(name) || !overflown.isEmpty();
+    }
+
+    synchronized boolean isUnreadable(byte[] key) {
+        return unreadable.size() == MAX_UNREADABLE_KEYS || unreadable.contains(ByteBuffer.wrap(key));
     }
 
     /** Notes a key for removal; false if the outage is over already. */
@@ -105,6 +143,7 @@ final class Outage {
         overflown.clear();
         List<ByteBuffer> some = changed.stream().limit(REMOVED_TOGETHER).toList();
         some.forEach(changed::remove);
+        removing = Set.copyOf(some);
         over = some.isEmpty();
         return some;
     }

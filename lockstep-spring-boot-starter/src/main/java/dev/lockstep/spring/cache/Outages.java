@@ -5,7 +5,9 @@ import dev.lockstep.client.NotSentException;
 import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.RefusedException;
 import dev.lockstep.spring.LockstepConnectionFactory;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.KeySlot;
 import io.lettuce.core.RedisCommandTimeoutException;
@@ -33,7 +35,10 @@ import reactor.core.scheduler.Schedulers;
 final class Outages implements AutoCloseable {
     /* Only the read that detects an outage waits. Writes during the outage do not reach Redis, which may keep older values. So this
      * process removes their keys before it reads from that shard again. A write that was under way when an outage began removes its
-     * key afterwards, too: a later one for the same key may only have been noted. */
+     * key afterwards, too: a later one for the same key may only have been noted.
+     *
+     * If the application reads from replicas, they go on answering for all keys that were not noted. No read then fails to detect the
+     * outage. So a miss notes its key while the topology has no primary, or storing the loaded value would wait for the failover. */
 
     private static final Logger log = LoggerFactory.getLogger(Outages.class);
     private static final long RETRY_MILLIS = 100;
@@ -64,11 +69,41 @@ final class Outages implements AutoCloseable {
 
     /** Whether a read of this key must bypass Redis now; counts the read if so. */
     boolean bypasses(byte[] key) {
-        if (!isAway(key)) {
+        Outage outage = outageOf(key);
+        if ((outage == null || replicasMayAnswer(outage, key)) && !pendingClears.cover(key)) {
             return false;
         }
         bypassed.increment();
         return true;
+    }
+
+    private boolean replicasMayAnswer(Outage outage, byte[] key) {
+        if (outage.hasNoted(key) || outage.isUnreadable(key)) {
+            return false;
+        }
+        Shard shard = ownerOf(key);
+        // The topology is empty in a pod that has not had a primary yet.
+        boolean hasReplica = factory.lockstep().topology().version() == 0
+                ? factory.lockstep().stats().replicaReads() > 0
+                : shard != null && shard.replicas().stream().anyMatch(Node::reachable);
+        return !outage.hasFailedCall() || (factory.readsFromReplicas() && hasReplica);
+    }
+
+    /** Whether a miss of this key must be reported to {@link #missedWithoutPrimary}. */
+    boolean lacksPrimary(byte[] key) {
+        Shard shard = patience == null ? null : ownerOf(key);
+        if (shard == null) {
+            return false;
+        }
+        Node primary = shard.primary();
+        return (primary == null || !primary.reachable()) && factory.lockstep().trouble() != null;
+    }
+
+    void missedWithoutPrimary(CacheScope scope, byte[] key) {
+        Outage outage = begin(key);
+        if (!outage.hasFailedCall()) {
+            outage.note(scope, key);
+        }
     }
 
     boolean isAway(byte[] key) {
@@ -118,7 +153,7 @@ final class Outages implements AutoCloseable {
             throw failure;
         }
         bypassed.increment();
-        begin(key, failure);
+        begin(key, failure).readFailed(key);
     }
 
     /** Changes a key of a cache, or notes that it has to be removed. */
@@ -146,8 +181,8 @@ final class Outages implements AutoCloseable {
         if (patience == null || !isOutage(failure)) {
             throw failure;
         }
-        Outage outage = outageOf(key);
-        while ((outage == null || !outage.note(scope, key)) && !closed) {
+        Outage outage = begin(key, failure);
+        while (!outage.note(scope, key) && !closed) {
             outage = begin(key, failure);
         }
     }
@@ -199,12 +234,15 @@ final class Outages implements AutoCloseable {
     /** Whether the key will be removed, in place of a change. */
     private boolean noted(CacheScope scope, byte[] key) {
         Outage outage = outageOf(key);
-        return outage != null && !outage.takesWrites() && outage.note(scope, key);
+        return outage != null
+                && !outage.takesWrites()
+                && (outage.hasFailedCall() || outage.hasNoted(key))
+                && outage.note(scope, key);
     }
 
     /** Empties a scope now, or as soon as all shards can be reached. */
     void empty(CacheScope scope) {
-        if (byShard.isEmpty() && !pendingClears.has(scope)) {
+        if (byShard.values().stream().noneMatch(Outage::hasFailedCall) && !pendingClears.has(scope)) {
             try {
                 scope.cache().removeAll(scope);
                 return;
@@ -223,7 +261,11 @@ final class Outages implements AutoCloseable {
     }
 
     /** The outage of the key's shard, which begins now if there is none. */
-    private Outage begin(byte[] key, RuntimeException failure) {
+    private Outage begin(byte[] key) {
+        Outage known = outageOf(key);
+        if (known != null) {
+            return known;
+        }
         String shard = shardOf(key);
         Outage outage = new Outage(factory, key, pendingClears);
         Outage earlier = byShard.putIfAbsent(shard, outage);
@@ -231,12 +273,25 @@ final class Outages implements AutoCloseable {
             return earlier;
         }
         begun.incrementAndGet();
-        log.warn(
-                "Caches do without {} until it can be reached; their values are loaded. {}",
-                shard.equals(ALL) ? "Redis" : "shard " + shard + " of Redis",
-                NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
         endLater(shard, outage);
         return outage;
+    }
+
+    private Outage begin(byte[] key, RuntimeException failure) {
+        Outage outage = begin(key);
+        if (outage.callFailed()) {
+            begun.incrementAndGet();
+            log.warn(
+                    "Caches do without {} until it can be reached; their values are loaded{}. {}",
+                    describe(shardOf(key)),
+                    factory.readsFromReplicas() ? " unless a replica has them" : "",
+                    NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
+        }
+        return outage;
+    }
+
+    private static String describe(String shard) {
+        return shard.equals(ALL) ? "Redis" : "shard " + shard + " of Redis";
     }
 
     private void endLater(String shard, Outage outage) {
@@ -261,16 +316,19 @@ final class Outages implements AutoCloseable {
             outage.giveUp();
         }
         byShard.remove(shard, outage);
-        log.info("Caches use {} again", shard.equals(ALL) ? "Redis" : "shard " + shard + " of Redis");
+        if (outage.hasFailedCall()) {
+            log.info("Caches use {} again", describe(shard));
+        }
     }
 
     private String shardOf(byte[] key) {
-        List<Shard> shards = factory.lockstep().topology().shards();
-        if (shards.size() < 2) {
-            return shards.isEmpty() ? ALL : shards.get(0).name();
-        }
-        Shard shard = factory.lockstep().topology().shardOf(KeySlot.of(key));
+        Shard shard = ownerOf(key);
         return shard == null ? ALL : shard.name();
+    }
+
+    private @Nullable Shard ownerOf(byte[] key) {
+        Topology topology = factory.lockstep().topology();
+        return topology.shards().size() == 1 ? topology.shards().get(0) : topology.shardOf(KeySlot.of(key));
     }
 
     /** Whether a stored value only lacks its replicas. A call that would survive a dead primary must survive a dead replica. */

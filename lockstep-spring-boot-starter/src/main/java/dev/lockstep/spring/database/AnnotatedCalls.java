@@ -160,6 +160,7 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
         try {
             result = method.proceed();
         } catch (Throwable e) {
+            CachedCall.fails();
             // With soon-equal the method's own transaction may have ended already.
             if (!CachedCall.sawOnlyRollbacks()
                     || TransactionSynchronizationManager.isActualTransactionActive()

@@ -26,6 +26,7 @@ final class CachedCall {
     private final List<PendingLoad> loads = new ArrayList<>(1);
     private final List<Runnable> lastSteps = new ArrayList<>(0);
     private @Nullable Object failedEviction;
+    private boolean failing;
     private boolean running;
     private boolean hasRun;
     private boolean committed;
@@ -77,8 +78,16 @@ final class CachedCall {
         failedEviction = eviction;
     }
 
-    boolean hasFailed(Object eviction) {
-        return eviction.equals(failedEviction);
+    /** Records that the current call ends with an exception. Spring evicts nothing after that. */
+    static void fails() {
+        CachedCall call = CURRENT.get();
+        if (call != null) {
+            call.failing = true;
+        }
+    }
+
+    boolean failsBecauseOf(Object eviction) {
+        return failing && eviction.equals(failedEviction);
     }
 
     /** Whether the method's own code has ended. */

@@ -1,5 +1,6 @@
 package dev.lockstep.spring.database;
 
+import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.readthrough.Changes;
 import dev.lockstep.readthrough.Lookup;
 import dev.lockstep.readthrough.ReadThrough;
@@ -328,7 +329,7 @@ final class DatabaseCache implements Cache {
     /** A failed eviction fails its method, for which {@link FailedChanges} evicts again. That must not wait for Redis a second time. */
     private void changedOnce(Eviction eviction, @Nullable Object key, @Nullable CachedCall call) {
         Object id = Arrays.asList(this, key);
-        if (call != null && call.hasFailed(id)) {
+        if (call != null && call.failsBecauseOf(id)) {
             return;
         }
         try {
@@ -340,6 +341,11 @@ final class DatabaseCache implements Cache {
                     e.toString());
             if (call != null) {
                 call.evictionFailed(id);
+            }
+            if (e instanceof NoPrimaryException) { // its own text says that the call is safe to repeat
+                throw new NoPrimaryException("An entry of the cache " + name
+                        + " was not removed, since Redis had no primary. What the method has committed"
+                        + " stays, so do not repeat it: evict the entry when Redis is back, or let it expire");
             }
             throw e;
         }

@@ -5,6 +5,7 @@ import dev.lockstep.spring.database.LockstepDatabaseProperties.KeyLayout;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Named;
 import dev.lockstep.spring.internal.DeferredEvictions;
+import dev.lockstep.spring.internal.PinnedKeyCache;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -189,7 +190,7 @@ final class KeyResolver {
     /** Whether the pattern by which Spring clears this prefix has another wildcard, or covers the prefix of the start. */
     private boolean matchesOtherPrefixes(String prefix) {
         String pattern = new String(plain.redisKeyOf(prefix + "*"), StandardCharsets.ISO_8859_1);
-        return pattern.indexOf('*') != pattern.lastIndexOf('*')
+        return PinnedKeyCache.hasWildcardPrefix(pattern)
                 || (startupPrefix.startsWith(prefix) && !startupPrefix.equals(prefix));
     }
 

@@ -21,4 +21,9 @@ public final class PinnedKeyCache extends RedisCache {
     protected byte[] serializeCacheKey(String cacheKey) {
         return redisKey;
     }
+
+    /** Whether the pattern that clears a cache has a star in its prefix, beside the one that stands for the key. */
+    public static boolean hasWildcardPrefix(String pattern) {
+        return pattern.indexOf('*') != pattern.lastIndexOf('*');
+    }
 }

@@ -2,7 +2,10 @@ package dev.lockstep.spring.database;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.readthrough.ReadThrough;
@@ -174,6 +177,25 @@ class FailedChangesIT {
                             .stats()
                             .changes())
                     .isOne();
+        }
+    }
+
+    @Test
+    void anEvictionThatFailsAfterTheCommitDoesNotAdviseARetry() {
+        try (LocalDeployment redis = LocalRedis.standalone().start();
+                ConfigurableApplicationContext shop = Shop.start(
+                        redis,
+                        Shop.database(),
+                        Shop.class,
+                        "lockstep.cache.prices.database=soon-equal",
+                        "lockstep.timeout=2s")) {
+            redis.primary().kill();
+            await().until(() -> shop.getBean(Lockstep.class).trouble() != null);
+
+            assertThatThrownBy(() -> shop.getBean(Shop.Prices.class).change(1, 11))
+                    .isInstanceOf(NoPrimaryException.class)
+                    .hasMessageContaining("do not repeat it")
+                    .hasMessageNotContaining("safe");
         }
     }
 }

@@ -102,7 +102,7 @@ public final class Floor implements ReuseTerms.Seen {
     public void deferTokenCheck(boolean requiresCurrent, long now) {
         tokenCheck.updateAndGet(before -> new TokenCheck(
                 now,
-                requiresCurrent || (before != null && before.requiresCurrent),
+                requiresCurrent || (before != null && requiresCurrent(before)),
                 cells.get(allKeys).replica(),
                 null));
     }
@@ -110,7 +110,14 @@ public final class Floor implements ReuseTerms.Seen {
     /** Whether a token requires the primary's current position, which is not known yet. */
     public boolean requiresCurrentPosition() {
         TokenCheck check = tokenCheck.get();
-        return check != null && check.requiresCurrent;
+        return check != null && requiresCurrent(check);
+    }
+
+    /** A position outside the lineage may come from a primary that this client does not know yet. */
+    private boolean requiresCurrent(TokenCheck check) {
+        Lineage lineage = shard.lineageForReads();
+        return check.requiresCurrent
+                || (check.claimed != null && (lineage == null || !lineage.survives(check.claimed)));
     }
 
     public boolean hasUncheckedToken() {
@@ -134,7 +141,7 @@ public final class Floor implements ReuseTerms.Seen {
             if (position != null && running.claimed != null) {
                 limit(running.claimed, position);
             }
-            if (position != null && running.requiresCurrent) {
+            if (position != null && requiresCurrent(running)) {
                 raise(allKeys, mark);
             }
             tokenCheck.compareAndSet(running, position == null ? deferred : null);
@@ -181,7 +188,7 @@ public final class Floor implements ReuseTerms.Seen {
     @Nullable
     public Mark unknown(KeyBuckets keys) {
         TokenCheck check = tokenCheck.get(); // first, since a check raises the cell before it ends
-        if (check != null && check.requiresCurrent) {
+        if (check != null && requiresCurrent(check)) {
             return check.requested == null ? Mark.UNKNOWN : check.requested;
         }
         for (int i = cellCount(keys) - 1; i >= 0; i--) {
@@ -211,7 +218,7 @@ public final class Floor implements ReuseTerms.Seen {
         Position position = report.position();
         Lineage lineage = report.lineage();
         TokenCheck check = tokenCheck.get();
-        if (check != null && check.requiresCurrent && report.askedAt() - check.sinceNanos <= 0) {
+        if (check != null && requiresCurrent(check) && report.askedAt() - check.sinceNanos <= 0) {
             return false;
         }
         for (int i = cellCount(keys) - 1; i >= 0; i--) {

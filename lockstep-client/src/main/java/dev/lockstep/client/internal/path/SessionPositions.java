@@ -71,7 +71,10 @@ public record SessionPositions(ClientCore core, Floors floors, int slotVersion) 
                 ofUnseenShard = new Position(lineage.history(), 0);
             }
         }
-        if (complete && ofUnseenShard != null && !seen.isEmpty() && core.routes.areSlotsUnchangedSince(slotVersion)) {
+        if (complete
+                && ofUnseenShard != null
+                && core.routes.sharded()
+                && core.routes.areSlotsUnchangedSince(slotVersion)) {
             seen.put(SlotLabels.OTHERS_UNSEEN, ofUnseenShard);
         }
         return seen;
@@ -138,18 +141,12 @@ public record SessionPositions(ClientCore core, Floors floors, int slotVersion) 
     private void raise(Position position, ShardRoute shard) {
         Floor floor = floors.of(shard.history);
         Lineage verified = shard.history.lineage();
-        Lineage forReads = shard.history.lineageForReads();
         // The position may come from a primary that this client does not know yet.
-        boolean isUnknown = verified != null
-                ? verified.fate(position) == Fate.UNKNOWN
-                : forReads == null || !forReads.survives(position);
-        if (isUnknown) {
-            floor.deferTokenCheck(true, core.now());
-        }
+        boolean isUnknown = verified != null && verified.fate(position) == Fate.UNKNOWN;
         floor.raise(KeyBuckets.ALL, position);
         floor.rebase();
         if (!shard.history.samples().reach(position, verified)) {
-            floor.deferTokenCheck(false, core.now());
+            floor.deferTokenCheck(isUnknown, core.now());
         }
     }
 

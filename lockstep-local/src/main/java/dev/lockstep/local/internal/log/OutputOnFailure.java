@@ -56,11 +56,13 @@ public final class OutputOnFailure implements TestExecutionListener {
         RUNNING_PLANS.decrementAndGet();
         Redirection output = redirection;
         if (output != null && !totals.isEmpty()) {
-            // Surefire prints its totals only together with two lines for each class.
+            // Surefire prints its totals only together with two lines for each class. CI tools parse its format.
             output.console()
                     .printf(
-                            "Tests: %d passed, %d failed%n",
-                            totals.getOrDefault(Status.SUCCESSFUL, 0), totals.getOrDefault(Status.FAILED, 0));
+                            "Tests run: %d, Failures: %d, Errors: 0, Skipped: %d%n",
+                            totals.values().stream().mapToInt(Integer::intValue).sum(),
+                            totals.getOrDefault(Status.FAILED, 0),
+                            totals.getOrDefault(Status.ABORTED, 0));
         }
     }
 

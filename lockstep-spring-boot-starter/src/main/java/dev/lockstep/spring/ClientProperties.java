@@ -1,24 +1,32 @@
 package dev.lockstep.spring;
 
+import java.time.Duration;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /**
- * How calls wait for a failover. Separate from {@link LockstepProperties}, whose components are released.
+ * Further settings of the client. Separate from {@link LockstepProperties}, whose components are released.
  *
  * @param waitForFailover Whether to raise lockstep.timeout to what a failover of this deployment needs.
  * @param maxWaitingThreads How many threads may wait for one unavailable shard. The calls of further threads fail at once. Default: no
  *     limit.
  * @param holdWhenIsolated Whether calls wait while sentinels that this process cannot reach may have replaced its primary.
+ * @param keyTimeout How long a call may take whose first key begins with a prefix, if less than lockstep.timeout. The prefix stands in
+ *     brackets, as in lockstep.key-timeout.[request_rate_limiter]=300ms.
+ * @param preferReplicas Which replicas get a read first: subnet:CIDR, regex:PATTERN, zone:NAME or lowest-latency. Default: those that
+ *     spring.data.redis.lettuce.read-from selects.
  */
 @ConfigurationProperties("lockstep")
-record FailoverProperties(
+record ClientProperties(
         @DefaultValue("false") boolean waitForFailover,
         @Nullable Integer maxWaitingThreads,
-        @DefaultValue("false") boolean holdWhenIsolated) {
+        @DefaultValue("false") boolean holdWhenIsolated,
+        @DefaultValue Map<String, Duration> keyTimeout,
+        @Nullable String preferReplicas) {
 
-    FailoverProperties {
+    ClientProperties {
         if (maxWaitingThreads != null && maxWaitingThreads < 1) {
             throw new IllegalArgumentException("lockstep.max-waiting-threads is " + maxWaitingThreads
                     + "; expected at least 1. Remove the property for no limit");

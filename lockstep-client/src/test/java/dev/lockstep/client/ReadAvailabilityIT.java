@@ -1,0 +1,272 @@
+package dev.lockstep.client;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import io.lettuce.core.RedisException;
+import io.lettuce.core.ScriptOutputType;
+import io.lettuce.core.cluster.SlotHash;
+import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.output.StatusOutput;
+import io.lettuce.core.protocol.CommandArgs;
+import io.lettuce.core.protocol.ProtocolKeyword;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Promise 21. No failover comes within these tests, so a read that waits for a primary fails. */
+@Timeout(120)
+class ReadAvailabilityIT {
+
+    private static final Duration NEVER = Duration.ofHours(1);
+    private static final Duration BOUND = Duration.ofSeconds(30);
+    private static final Duration SHORT = Duration.ofMillis(700);
+
+    private record Unlisted() implements ProtocolKeyword {
+        @Override
+        public byte[] getBytes() {
+            return toString().getBytes(StandardCharsets.US_ASCII);
+        }
+
+        @Override
+        public String toString() {
+            return "MODULE.WRITE";
+        }
+    }
+
+    private static void replicate(View<String, String> view, String key, String value) {
+        view.writing(Durability.allReplicas()).sync().set(key, value);
+    }
+
+    private static List<View<String, String>> views(Lockstep cache) {
+        return List.of(
+                cache.primaryPreferred(),
+                cache.replica(),
+                cache.session(),
+                cache.session().reading(Consistency.any()));
+    }
+
+    private static void onAnotherThread(Runnable calls) {
+        CompletableFuture.runAsync(calls, task -> new Thread(task).start()).join();
+    }
+
+    private static void assertWaits(View<String, String> view, String key) {
+        assertThatThrownBy(() -> view.within(SHORT).sync().get(key))
+                .isInstanceOf(RedisException.class)
+                .hasMessageContaining("timeout");
+    }
+
+    @ParameterizedTest(name = "frozen: {0}")
+    @ValueSource(booleans = {false, true})
+    void readsWaitOnlyForTheWritesOfTheirOwnThread(boolean frozen) {
+        try (LocalDeployment redis = LocalRedis.sentinel().downAfter(NEVER).start();
+                Lockstep cache = Lockstep.connect(redis.uri())) {
+            replicate(cache.session(), "price", "1");
+            if (frozen) {
+                redis.primary().pause();
+            } else {
+                redis.primary().kill();
+            }
+            onAnotherThread(() -> views(cache).forEach(view -> {
+                var calls = view.async();
+                calls.set("price", "2");
+                calls.del("a", "b");
+                calls.eval("return 1", ScriptOutputType.INTEGER);
+                calls.blpop(0, "jobs");
+                calls.dispatch(
+                        new Unlisted(),
+                        new StatusOutput<>(StringCodec.UTF8),
+                        new CommandArgs<>(StringCodec.UTF8).addKey("a"));
+            }));
+            cache.session().within(BOUND).async().del("mine", "too");
+
+            for (View<String, String> view : views(cache)) {
+                assertThat(view.sync().get("price")).isEqualTo("1");
+                assertThat(view.sync().exists("price", "absent")).isOne();
+            }
+            assertWaits(cache.session(), "mine");
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void writesThatTheReplicasLackHoldBackOnlyTheirOwnKeys() {
+        try (LocalDeployment redis = LocalRedis.sentinel()
+                        .replicas(1)
+                        .links(true)
+                        .downAfter(NEVER)
+                        .start();
+                Lockstep cache = Lockstep.connect(redis.uri())) {
+            LocalServer primary = redis.primary();
+            replicate(cache.session(), "price", "1");
+            redis.link(primary, redis.replicas().get(0)).cut();
+            var calls = cache.session().sync();
+            calls.mset(Map.of("a", "1", "b", "2"));
+            calls.publish("news", "hello");
+            calls.blpop(0.01, "jobs");
+            try (Exclusive<String, String> transaction = cache.session().exclusive()) {
+                transaction.sync().multi();
+                transaction.sync().set("c", "3");
+                transaction.sync().exec();
+            }
+            assertThat(cache.primaryPreferred().sync().get("b")).isEqualTo("2");
+            primary.kill();
+
+            assertThat(calls.get("price")).isEqualTo("1");
+            assertWaits(cache.session(), "a");
+            assertWaits(cache.primaryPreferred(), "b");
+            assertWaits(cache.replica(), "c");
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void aScriptMayHaveWrittenAnyKey() {
+        try (LocalDeployment redis = LocalRedis.sentinel()
+                        .replicas(1)
+                        .links(true)
+                        .downAfter(NEVER)
+                        .start();
+                Lockstep cache = Lockstep.connect(redis.uri())) {
+            replicate(cache.session(), "price", "1");
+            redis.link(redis.primary(), redis.replicas().get(0)).cut();
+            cache.session().sync().eval("return redis.call('incr', 'price')", ScriptOutputType.INTEGER, "declared");
+
+            assertThat(cache.session().sync().get("price")).isEqualTo("2");
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void aNearCacheHitsBesideOtherThreadsCalls() {
+        try (LocalDeployment redis =
+                        LocalRedis.sentinel().replicas(1).downAfter(NEVER).start();
+                Lockstep cache = Lockstep.connect(redis.uri());
+                var near = TrackedReads.over(cache.session(), new ConcurrentHashMap<>(), NEVER, NEVER)) {
+            replicate(cache.session(), "price", "1");
+            await().atMost(BOUND)
+                    .until(() ->
+                            near.read("price").toCompletableFuture().join() != null && near.current("price") != null);
+            cache.session().sync().blpop(0.01, "jobs");
+            cache.session().sync().del("a", "b");
+            cache.session().async().blpop(0, "jobs");
+            redis.primary().pause();
+            onAnotherThread(() -> cache.session().async().eval("return 1", ScriptOutputType.INTEGER));
+
+            assertThat(near.current("price")).isNotNull();
+            cache.session().async().set("price", "2");
+            assertThat(near.current("price")).isNull();
+        }
+    }
+
+    @Tag("long")
+    @ParameterizedTest(name = "cluster: {0}")
+    @ValueSource(booleans = {false, true})
+    void aClientThatStartsDuringTheOutageReadsWhatItsTokenAllows(boolean cluster) {
+        LocalRedis plan = cluster
+                ? LocalRedis.cluster().nodeTimeout(NEVER)
+                : LocalRedis.sentinel().downAfter(NEVER);
+        try (LocalDeployment redis = plan.replicas(1).links(true).start();
+                Lockstep first = Lockstep.connect(redis.uri())) {
+            LocalServer primary = cluster ? redis.primary(SlotHash.getSlot("price")) : redis.primary();
+            Session user = first.newSession();
+            replicate(user.primary(), "price", "1");
+            SessionToken replicated = user.token();
+            redis.link(primary, redis.replicas(primary).get(0)).cut();
+            user.primary().sync().set("price", "2");
+            SessionToken ahead = user.token();
+            primary.kill();
+
+            try (Lockstep late = Lockstep.builder(redis.uri()).connectLater()) {
+                // The token may be the client's first call.
+                assertThat(late.newSession(replicated).session().sync().get("price"))
+                        .isEqualTo("1");
+                for (View<String, String> view : views(late)) {
+                    assertThat(view.sync().get("price")).isEqualTo("1");
+                    assertThat(view.sync().get("{price}absent")).isNull();
+                }
+                assertWaits(late.newSession(ahead).session(), "price");
+                assertThat(late.stats().rollbacks()).isZero();
+            }
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void aReplicasNilCountsOnlyIfNoOtherPrimaryImportsTheSlot() {
+        try (LocalDeployment redis = LocalRedis.cluster().nodeTimeout(NEVER).start();
+                Lockstep cache = Lockstep.connect(redis.uri())) {
+            int slot = SlotHash.getSlot("b");
+            LocalServer source = redis.primary(slot);
+            LocalServer target = redis.primary(SlotHash.getSlot("a"));
+            replicate(cache.session(), "{b}stays", "1");
+            target.command(
+                    "CLUSTER", "SETSLOT", "" + slot, "IMPORTING", String.valueOf(source.command("CLUSTER", "MYID")));
+            source.kill();
+
+            assertThat(cache.session().sync().get("{b}stays")).isEqualTo("1");
+            var held = cache.session().async().get("{b}absent").toCompletableFuture();
+            assertWaits(cache.session(), "{b}absent");
+            assertThat(held).isNotDone();
+
+            target.command("CLUSTER", "SETSLOT", "" + slot, "STABLE");
+            assertThat(held.join()).isNull();
+            assertThat(cache.session().sync().exists("{b}stays", "{b}absent")).isOne();
+            assertThat(cache.session().sync().hgetall("{b}absent")).isEmpty();
+
+            target.pause();
+            assertWaits(cache.session(), "{b}absent");
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void aTokenCostsOnlyTheShardsThatItsSessionUses() {
+        try (LocalDeployment redis = LocalRedis.cluster().nodeTimeout(NEVER).start();
+                Lockstep cache = Lockstep.connect(redis.uri())) {
+            LocalServer unused = redis.primary(SlotHash.getSlot("b"));
+            replicate(cache.primary(), "b", "1");
+            Session first = cache.newSession();
+            first.primary().sync().set("a", "0");
+            SessionToken token = first.token();
+            SessionToken ofEarlierRelease = SessionToken.parse(token.toString().replaceFirst("~slots-f{16}.*", ""));
+            assertThat(ofEarlierRelease.seen()).hasSize(1);
+
+            long infos = unused.calls("info");
+            for (int i = 0; i < 500; i++) {
+                token = write(cache, token);
+                ofEarlierRelease = write(cache, ofEarlierRelease);
+            }
+            assertThat(unused.calls("info") - infos)
+                    .as("only the topology's probes")
+                    .isLessThan(250);
+
+            unused.kill();
+            token = write(cache, token);
+            ofEarlierRelease = write(cache, ofEarlierRelease);
+            assertThat(token.seen()).hasSize(2);
+            assertThat(cache.newSession(token).session().sync().get("b")).isEqualTo("1");
+            // It does not say that no slot has moved there.
+            assertWaits(cache.newSession(ofEarlierRelease).session(), "b");
+            assertThat(cache.stats().rollbacks()).isZero();
+        }
+    }
+
+    private static SessionToken write(Lockstep cache, SessionToken token) {
+        Session request = cache.newSession(token);
+        request.session().sync().incr("a");
+        return request.token();
+    }
+}

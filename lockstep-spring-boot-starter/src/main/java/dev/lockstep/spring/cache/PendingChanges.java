@@ -1,0 +1,44 @@
+package dev.lockstep.spring.cache;
+
+import java.nio.ByteBuffer;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The puts and evictions of one cache that have returned to a reactive caller, and that Redis has not answered yet. A replica or a near
+ * cache would still show other threads the value before. Thread-safe.
+ */
+final class PendingChanges {
+
+    /** @param value null for an eviction */
+    record Change(@Nullable NearValue value, CompletableFuture<?> answered) {}
+
+    private final Map<ByteBuffer, Change> byKey = new ConcurrentHashMap<>();
+
+    void add(byte[] key, Change change) {
+        ByteBuffer name = ByteBuffer.wrap(key);
+        byKey.put(name, change);
+        change.answered.whenComplete((result, failure) ->
+                byKey.computeIfPresent(name, (same, latest) -> latest.answered.isDone() ? null : latest));
+    }
+
+    @Nullable
+    Change find(byte[] key) {
+        return byKey.isEmpty() ? null : byKey.get(ByteBuffer.wrap(key));
+    }
+
+    /** A later change of the key makes the pending one read as a miss. */
+    void supersede(byte[] key) {
+        byKey.computeIfPresent(ByteBuffer.wrap(key), (name, change) -> asEviction(change));
+    }
+
+    void supersedeAll() {
+        byKey.replaceAll((name, change) -> asEviction(change));
+    }
+
+    private static Change asEviction(Change change) {
+        return new Change(null, change.answered);
+    }
+}

@@ -1,0 +1,108 @@
+package dev.lockstep.spring.cache;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.lockstep.client.Durability;
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.springframework.cache.Cache;
+import org.springframework.cache.CacheManager;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
+
+/** Caches of an application that reads from replicas, while its primary is frozen and no failover comes. */
+@Tag("long")
+@Timeout(120)
+class CacheReplicaReadsIT {
+
+    private static final Duration BOUND = Duration.ofSeconds(30);
+
+    private static void withFrozenPrimary(String timeout, String view, BiConsumer<Cache, LocalServer> test) {
+        try (LocalDeployment redis =
+                LocalRedis.sentinel().replicas(1).downAfter(Duration.ofHours(1)).start()) {
+            CachesIT.shop(redis, "lockstep.timeout=" + timeout, "lockstep.caching.timeout=20s", view)
+                    .run(application -> {
+                        Lockstep lockstep = application.getBean(Lockstep.class);
+                        Cache cache = application.getBean(CacheManager.class).getCache("prices");
+                        await().atMost(BOUND).until(() -> lockstep.trouble() == null);
+                        List.of("apple", "pear", "plum").forEach(fruit -> cache.put(fruit, "1"));
+                        lockstep.primary()
+                                .within(BOUND)
+                                .writing(Durability.allReplicas())
+                                .sync()
+                                .set("replicated", "1");
+                        LocalServer primary = redis.primary();
+                        primary.pause();
+                        await().atMost(BOUND)
+                                .until(() -> lockstep.trouble() != null
+                                        && !lockstep.topology()
+                                                .shards()
+                                                .get(0)
+                                                .primary()
+                                                .reachable());
+                        test.accept(cache, primary);
+                    });
+        }
+    }
+
+    @Test
+    void anEvictionThatTimesOutMakesOnlyItsOwnKeyLoad() {
+        withFrozenPrimary("2s", "lockstep.view=replica", (cache, primary) -> {
+            cache.evict("apple");
+            cache.evict("plum");
+
+            await().during(Duration.ofMillis(500)).untilAsserted(() -> {
+                assertThat(cache.get("apple")).isNull();
+                assertThat(cache.get("plum")).isNull();
+                assertThat(cache.get("pear", String.class)).isEqualTo("1");
+            });
+            primary.resume();
+            await().atMost(BOUND)
+                    .until(() -> Long.valueOf(0).equals(primary.command("EXISTS", "prices::apple", "prices::plum")));
+        });
+    }
+
+    @Test
+    void aLoadDoesNotWaitToBeStoredButAnEvictionStillWaits() {
+        withFrozenPrimary("1h", "lockstep.view=primary-preferred", (cache, primary) -> {
+            assertThat(cache.get("fig")).isNull();
+            cache.put("fig", "2");
+            assertThat(cache.retrieve("lime").join()).isNull();
+            cache.put("lime", "2");
+            assertThat(cache.get("kiwi", () -> "2")).isEqualTo("2");
+
+            var eviction = CompletableFuture.runAsync(() -> cache.evict("apple"), task -> new Thread(task).start());
+            await().during(Duration.ofMillis(300)).until(() -> cache.get("pear") != null && !eviction.isDone());
+            primary.resume();
+            eviction.join();
+            assertThat(cache.get("apple")).isNull();
+        });
+    }
+
+    @Test
+    void otherThreadsSeeTheChangesOfAReactiveCaller() {
+        withFrozenPrimary("1h", "lockstep.view=session", (cache, primary) -> {
+            Mono.fromRunnable(() -> {
+                        cache.evict("apple");
+                        cache.put("pear", "2");
+                    })
+                    .subscribeOn(Schedulers.parallel())
+                    .block();
+
+            assertThat(cache.get("apple")).isNull();
+            assertThat(cache.retrieve("apple").join()).isNull();
+            assertThat(cache.get("pear", String.class)).isEqualTo("2");
+            assertThat(cache.get("plum", String.class)).isEqualTo("1");
+        });
+    }
+}
