@@ -40,24 +40,22 @@ class ReplicaPreferenceIT {
     private static long answeredBy(Lockstep cache, LocalServer server) {
         long before = server.calls("get");
         for (int i = 0; i < READS; i++) {
-            assertThat(cache.session().sync().get("price")).isEqualTo("1");
+            assertThat(cache.newSession().session().sync().get("price")).isEqualTo("1");
         }
         return server.calls("get") - before;
     }
 
     @Test
     void aSubnetOrAPatternSelectsByHost() {
-        try (LocalDeployment redis = LocalRedis.sentinel()
-                .replicas(2)
-                .config("bind", "127.0.0.1 127.0.0.2")
-                .start()) {
+        try (LocalDeployment redis = LocalRedis.sentinel().replicas(2).start()) {
+
             LocalServer near = redis.replicas().get(0);
             LocalServer other = redis.replicas().get(1);
             Deployment deployment = Deployment.parse(redis.uri()).toBuilder()
                     .addressTranslation(
-                            node -> node.port() == near.port() ? new NodeAddress("127.0.0.2", node.port()) : node)
+                            node -> node.port() == other.port() ? new NodeAddress("localhost", node.port()) : node)
                     .build();
-            Map.of(" Subnet: 10.0.0.0/8, 127.0.0.2/32", READS, "regex:.*\\.1", 0, "subnet:10.0.0.0/8", READS / 2)
+            Map.of(" Subnet: 10.0.0.0/8, 127.0.0.1/32", READS, "regex:local.*", 0, "subnet:10.0.0.0/8", READS / 2)
                     .forEach((preference, share) -> {
                         try (Lockstep cache = Lockstep.builder(deployment)
                                 .preferReplicas(preference)
@@ -66,7 +64,7 @@ class ReplicaPreferenceIT {
                         }
                     });
             try (Lockstep cache = Lockstep.builder(deployment)
-                    .preferReplicas(ReadFrom.subnet("127.0.0.2/32"))
+                    .preferReplicas(ReadFrom.subnet("127.0.0.1/32"))
                     .connect()) {
                 awaitShare(cache, near, READS);
                 near.kill();

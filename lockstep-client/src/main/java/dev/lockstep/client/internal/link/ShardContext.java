@@ -112,7 +112,7 @@ public final class ShardContext {
     }
 
     private @Nullable Node nodeAt(NodeAddress address, boolean onlyPrimaries) {
-        for (Shard shard : topology.current().shards()) {
+        for (Shard shard : topology.seen().shards()) {
             Node node = shard.primary();
             if (node != null && node.address().equals(address)) {
                 return node;

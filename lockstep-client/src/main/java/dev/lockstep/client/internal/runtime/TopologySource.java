@@ -18,6 +18,10 @@ public interface TopologySource {
 
     Topology current();
 
+    default Topology seen() {
+        return current();
+    }
+
     HistoryGraph histories();
 
     String problem();
@@ -96,6 +100,11 @@ public interface TopologySource {
         @Override
         public Topology current() {
             return watcher.current();
+        }
+
+        @Override
+        public Topology seen() {
+            return watcher.seen();
         }
 
         @Override
