@@ -48,6 +48,16 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
     public static <K, V> Facade<K, V> over(
             Dispatcher dispatcher,
             RedisCodec<K, V> codec,
+            Duration timeout,
+            ClientOptions options,
+            ClientResources resources) {
+        return over(dispatcher, codec, () -> timeout, options, resources);
+    }
+
+    /** The same for a timeout that may change. */
+    public static <K, V> Facade<K, V> over(
+            Dispatcher dispatcher,
+            RedisCodec<K, V> codec,
             Supplier<Duration> timeout,
             ClientOptions options,
             ClientResources resources) {
