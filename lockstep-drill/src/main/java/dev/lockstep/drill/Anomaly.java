@@ -27,7 +27,10 @@ public enum Anomaly {
     APPLIED_TWICE("applied twice", "One call of INCR or RPUSH took effect more than once."),
     VALUE_OUT_OF_NOWHERE(
             "value out of nowhere",
-            "A value was read that was never written, or whose write was reported not applied.");
+            "A value was read that was never written, or whose write was reported not applied."),
+    READ_NOT_ANSWERED(
+            "read not answered",
+            "A read failed or waited for a primary, although the replicas had all that it needed and were answering.");
 
     private final String title;
     private final String meaning;

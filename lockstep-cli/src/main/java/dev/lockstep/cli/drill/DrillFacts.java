@@ -156,6 +156,7 @@ record DrillFacts(
             case LOSS_MADE_UP -> "loss made up";
             case APPLIED_TWICE -> "applied twice";
             case VALUE_OUT_OF_NOWHERE -> "value out of nowhere";
+            case READ_NOT_ANSWERED -> "read not answered";
         };
     }
 }

@@ -15,6 +15,7 @@ import dev.lockstep.drill.internal.faults.SlotOwners;
 import dev.lockstep.local.LocalProcess;
 import dev.lockstep.local.LocalServer;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.function.IntFunction;
@@ -33,6 +34,7 @@ public final class ClientExecution implements AutoCloseable {
     private final DrillListener listener;
     private final DrilledServers servers;
     private final ObservedShards observed;
+    private @Nullable AvailabilityProbe probe;
 
     private ClientExecution(DrillSettings settings, List<Subject.Connector> clients, DrillListener listener) {
         this.settings = settings;
@@ -63,6 +65,12 @@ public final class ClientExecution implements AutoCloseable {
         listener.onPhase("connecting clients");
         DrillEndpoint endpoint = settings.endpoint();
         List<String> uris = endpoint == null ? List.of(servers.deployment().uri()) : servers.behind(endpoint);
+        if (clients.equals(Clients.USUAL)
+                && schedule.steps().stream()
+                        .anyMatch(step -> AvailabilityChecker.OUTAGES.contains(
+                                step.fault().kind()))) {
+            probe = new AvailabilityProbe(servers, uris);
+        }
         if (schedule.pausesApplication()) {
             try (ApplicationProcess application = new ApplicationProcess(uris, settings, observed::roles)) {
                 return play(application, application.process());
@@ -94,6 +102,9 @@ public final class ClientExecution implements AutoCloseable {
                 () -> application.counts().get(0),
                 servers.placement(),
                 settings.load().threads()));
+        if (probe != null) {
+            faults.addObserver(probe);
+        }
         Runnable meanwhile = () -> {
             application.tick();
             servers.reportProgress(schedule.length().toNanos(), application::counts);
@@ -106,7 +117,7 @@ public final class ClientExecution implements AutoCloseable {
         long end = servers.now();
         servers.recover(faults);
         listener.onPhase("judging");
-        return result(application.records(), faults, end);
+        return result(application.records(), probe == null ? List.of() : probe.finish(), faults, end);
     }
 
     private long lastSettled(FaultLoop faults) {
@@ -116,7 +127,7 @@ public final class ClientExecution implements AutoCloseable {
                 .orElse(0);
     }
 
-    private DrillResult result(List<ClientRecord> records, FaultLoop faults, long end) {
+    private DrillResult result(List<ClientRecord> records, List<ProbedOutage> outages, FaultLoop faults, long end) {
         List<FaultWindow> windows = faults.windows(end);
         List<NodeLane> lanes = observed.lanes(end);
         boolean replicaWasUp = lanes.stream()
@@ -125,15 +136,20 @@ public final class ClientExecution implements AutoCloseable {
         ClientJudge.Conditions conditions =
                 new ClientJudge.Conditions(windows, end, replicaWasUp, faults.problem(), settings.endpoint() != null);
         IntFunction<@Nullable LocalServer> owners = SlotOwners.holders(servers.deployment(), observed.count());
-        List<ClientResult> results = records.stream()
-                .map(client ->
-                        client.result(observed.changes(), servers.placement().snapshot(), owners, conditions))
-                .toList();
+        List<ClientResult> results = new ArrayList<>();
+        for (ClientRecord client : records) {
+            ClientJudge.Conditions its = results.isEmpty() ? conditions.withOutages(outages) : conditions;
+            results.add(client.result(observed.changes(), servers.placement().snapshot(), owners, its));
+        }
         return new DrillResult(settings, end, servers.description(), windows, servers.failovers(), lanes, results);
     }
 
     @Override
     public void close() {
-        servers.close();
+        try (servers) {
+            if (probe != null) {
+                probe.close();
+            }
+        }
     }
 }

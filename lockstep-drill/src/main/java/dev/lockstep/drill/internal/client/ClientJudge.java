@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Turns a history into a verdict. A pure function. */
@@ -31,13 +32,30 @@ final class ClientJudge {
      * @param replicaWasUp whether any replica was in sync with its primary during the drill
      * @param problem why a fault could not be injected; null if all were
      * @param behindAddress whether the client was given only an address that moves
+     * @param outages those in which the client's availability was probed
      */
     record Conditions(
             List<FaultWindow> faults,
             long lengthNanos,
             boolean replicaWasUp,
             @Nullable String problem,
-            boolean behindAddress) {}
+            boolean behindAddress,
+            List<ProbedOutage> outages) {
+
+        /** Without a probe of availability. */
+        Conditions(
+                List<FaultWindow> faults,
+                long lengthNanos,
+                boolean replicaWasUp,
+                @Nullable String problem,
+                boolean behindAddress) {
+            this(faults, lengthNanos, replicaWasUp, problem, behindAddress, List.of());
+        }
+
+        Conditions withOutages(List<ProbedOutage> probed) {
+            return new Conditions(faults, lengthNanos, replicaWasUp, problem, behindAddress, probed);
+        }
+    }
 
     /**
      * Judges one client.
@@ -46,8 +64,9 @@ final class ClientJudge {
      */
     static ClientResult judge(
             String name, List<String> settings, ClientHistory history, Conditions conditions, long readsByReplica) {
-        List<Finding> findings = Checker.all(conditions.faults()).stream()
-                .flatMap(checker -> checker.check(history).stream())
+        List<Finding> findings = Stream.concat(
+                        Checker.all(conditions.faults()).stream().flatMap(checker -> checker.check(history).stream()),
+                        AvailabilityChecker.check(conditions.outages(), conditions.faults()).stream())
                 .filter(finding ->
                         !isAllowed(finding.anomaly(), history.reports().unkept().keySet()))
                 .map(finding -> applies(finding, history) ? finding : new Finding(finding.anomaly(), 0, List.of()))

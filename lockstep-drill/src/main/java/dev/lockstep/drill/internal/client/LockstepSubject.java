@@ -53,13 +53,7 @@ final class LockstepSubject implements Subject {
 
     LockstepSubject(Context context) {
         this.context = context;
-        Deployment deployment = Deployment.parse(context.uri()).toBuilder()
-                .seeds(context.uris().stream()
-                        .flatMap(uri -> Deployment.parse(uri).seeds().stream())
-                        .toList())
-                .timeout(context.timeout())
-                .build();
-        this.cache = Lockstep.builder(deployment)
+        this.cache = Lockstep.builder(deployment(context.uris(), context.timeout()))
                 .listener(new LockstepListener() {
                     @Override
                     public void onRollback(Rollback rollback) {
@@ -83,6 +77,15 @@ final class LockstepSubject implements Subject {
         // Without an endpoint the servers offer all that Lockstep needs, so it is held to every promise.
         this.unkept = context.endpoint() == null ? Map.of() : Map.copyOf(cache.unkeptPromises());
         this.shared = NearCache.over(cache.session(), NEAR);
+    }
+
+    static Deployment deployment(List<String> uris, Duration timeout) {
+        return Deployment.parse(uris.get(0)).toBuilder()
+                .seeds(uris.stream()
+                        .flatMap(uri -> Deployment.parse(uri).seeds().stream())
+                        .toList())
+                .timeout(timeout)
+                .build();
     }
 
     @Override

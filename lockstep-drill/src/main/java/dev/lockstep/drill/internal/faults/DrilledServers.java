@@ -4,9 +4,11 @@ import dev.lockstep.drill.DrillEndpoint;
 import dev.lockstep.drill.DrillListener;
 import dev.lockstep.drill.DrillSettings;
 import dev.lockstep.drill.FaultKind;
+import dev.lockstep.drill.NodeLane;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalProcess;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -21,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The Redis servers of a drill, with its clock. It starts and observes them, injects the faults, and waits for recovery. */
 public final class DrilledServers implements AutoCloseable {
-    static final String PASSWORD = "drill";
+    public static final String PASSWORD = "drill";
 
     private static final long TICK_NANOS = 20_000_000;
     private static final long SECOND = 1_000_000_000;
@@ -135,6 +137,18 @@ public final class DrilledServers implements AutoCloseable {
 
     public ObservedShards observed() {
         return observed;
+    }
+
+    /** The present or last primary of a shard. */
+    public LocalServer primary(int shard) {
+        return deployment.server(String.valueOf(observed.shard(shard).primary()));
+    }
+
+    /** The replicas of a shard that are in sync now. */
+    public List<LocalServer> replicas(int shard) {
+        return observed.shard(shard).nodes(NodeLane.State.REPLICA).stream()
+                .map(deployment::server)
+                .toList();
     }
 
     public Placement placement() {

@@ -148,7 +148,13 @@ public final class FaultLoop {
         }
         due.remove();
         waitingSince = -1;
-        Running fault = new Running(FaultRun.begin(context, step.fault()), now);
+        List<FaultKind> others =
+                running.stream().map(other -> other.run.fault().kind()).toList();
+        int shard = step.fault().shard(observed.count());
+        observers.forEach(observer -> observer.beforeFault(step.fault().kind(), shard, others));
+        long from = context.clock().getAsLong();
+        Running fault = new Running(FaultRun.begin(context, step.fault()), from);
+        observers.forEach(FaultObserver::faultInjected);
         running.add(fault);
         progress.accept(text(fault));
     }

@@ -1,0 +1,277 @@
+package dev.lockstep.drill.internal.client;
+
+import dev.lockstep.client.Consistency;
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.client.View;
+import dev.lockstep.drill.FaultKind;
+import dev.lockstep.drill.internal.faults.Daemons;
+import dev.lockstep.drill.internal.faults.DrilledServers;
+import dev.lockstep.drill.internal.faults.FaultObserver;
+import dev.lockstep.drill.internal.faults.Placement;
+import dev.lockstep.local.LocalRedisException;
+import dev.lockstep.local.LocalServer;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.Promise;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
+import io.lettuce.core.ClientOptions;
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisException;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.ScriptOutputType;
+import io.lettuce.core.api.StatefulRedisConnection;
+import io.lettuce.core.api.sync.RedisCommands;
+import io.lettuce.core.cluster.SlotHash;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The workload that {@link AvailabilityChecker} judges. While a shard has no primary, three threads wait in a DEL, a script and a BLPOP.
+ * Others read through the same shared views, and one checks the replicas over plain connections.
+ *
+ * <p>It has its own client, which is idle between faults. A client under load may have seen a write that no replica has, and then must
+ * not answer. For this one, the primary's position just before the fault bounds all that it has seen.
+ */
+final class AvailabilityProbe implements FaultObserver, AutoCloseable {
+
+    private static final Logger LOG = LoggerFactory.getLogger(AvailabilityProbe.class);
+
+    private static final Duration TIMEOUT = Duration.ofSeconds(15);
+    private static final Duration SETUP_TIMEOUT = Duration.ofSeconds(2);
+    private static final long CHECK_INTERVAL_NANOS = 20_000_000;
+    private static final long READ_INTERVAL_NANOS = 100_000_000;
+
+    private final DrilledServers servers;
+    private final Lockstep client;
+    private final RedisClient plain;
+    private final List<Outage> outages = new ArrayList<>();
+    private final List<Thread> threads = new ArrayList<>();
+    private @Nullable Outage prepared;
+
+    AvailabilityProbe(DrilledServers servers, List<String> uris) {
+        this.servers = servers;
+        this.client =
+                Lockstep.builder(LockstepSubject.deployment(uris, TIMEOUT)).connect();
+        this.plain = RedisClient.create();
+        plain.setOptions(ClientOptions.builder().autoReconnect(false).build());
+    }
+
+    @Override
+    public void beforeFault(FaultKind kind, int shard, List<FaultKind> running) {
+        threads.removeIf(thread -> !thread.isAlive());
+        if (!AvailabilityChecker.OUTAGES.contains(kind)
+                || !AvailabilityChecker.HARMLESS.containsAll(running)
+                || !threads.isEmpty()
+                || client.unkeptPromises().containsKey(Promise.REPLICA_READS)) {
+            return;
+        }
+        Outage outage = new Outage(shard);
+        try {
+            prepared = outage.prepare() ? outage : null;
+        } catch (RedisException | LocalRedisException e) {
+            LOG.debug("Availability is not judged in this fault", e);
+        }
+        if (prepared == null) {
+            outage.end();
+        }
+    }
+
+    @Override
+    public void faultInjected() {
+        if (prepared != null) {
+            outages.add(prepared);
+            prepared.start();
+            prepared = null;
+        }
+    }
+
+    /** Waits for the calls in flight. Call this once the servers have recovered. */
+    List<ProbedOutage> finish() throws InterruptedException {
+        for (Thread thread : threads) {
+            thread.join(2 * TIMEOUT.toMillis());
+            if (thread.isAlive()) {
+                throw new IllegalStateException(
+                        "A call outlived its timeout. It waits at " + List.of(thread.getStackTrace()));
+            }
+        }
+        return outages.stream()
+                .map(outage -> new ProbedOutage(outage.shard, outage.fromNanos, outage.replicaChecks, outage.reads))
+                .toList();
+    }
+
+    @Override
+    public void close() {
+        client.close();
+        plain.shutdown(Duration.ZERO, SETUP_TIMEOUT);
+    }
+
+    /** A prefix that puts keys into a slot of the shard. */
+    private String prefixIn(int shard) {
+        BitSet owned = servers.placement().ownedBy(shard);
+        return IntStream.range(0, Placement.SLOTS)
+                .mapToObj(i -> "drill:availability:{" + i + "}:")
+                .filter(prefix -> owned.get(SlotHash.getSlot(prefix)))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    private final class Outage {
+        final int shard;
+        final List<Long> replicaChecks = new CopyOnWriteArrayList<>();
+        final List<ProbedOutage.Read> reads = new CopyOnWriteArrayList<>();
+        long fromNanos;
+
+        private final String prefix;
+        private final String value = "outage " + outages.size();
+        private final List<StatefulRedisConnection<String, String>> replicas = new ArrayList<>();
+        private @Nullable Position maxSeen;
+        private volatile boolean over;
+
+        Outage(int shard) {
+            this.shard = shard;
+            this.prefix = prefixIn(shard);
+        }
+
+        /** Returns whether the client reads from a replica, and the replicas have all that it has seen. */
+        boolean prepare() {
+            for (LocalServer replica : servers.replicas(shard)) {
+                StatefulRedisConnection<String, String> connection = plain.connect(RedisURI.builder()
+                        .withHost(replica.host())
+                        .withPort(replica.port())
+                        .withPassword(DrilledServers.PASSWORD.toCharArray())
+                        .withTimeout(SETUP_TIMEOUT)
+                        .build());
+                replicas.add(connection);
+                if (servers.placement().shards() > 1) {
+                    connection.sync().readOnly();
+                }
+            }
+            client.primary().within(SETUP_TIMEOUT).sync().set(prefix + "present", value);
+            if (replicas.isEmpty() || !await(this::clientReadsFromReplica)) {
+                return false;
+            }
+            maxSeen = ReplicationInfo.parse(
+                            String.valueOf(servers.primary(shard).command("INFO", "replication")))
+                    .position();
+            return await(this::replicasCanAnswer);
+        }
+
+        private boolean await(BooleanSupplier condition) {
+            long deadline = servers.now() + SETUP_TIMEOUT.toNanos();
+            while (!condition.getAsBoolean()) {
+                if (servers.now() > deadline) {
+                    return false;
+                }
+                LockSupport.parkNanos(CHECK_INTERVAL_NANOS);
+            }
+            return true;
+        }
+
+        private boolean clientReadsFromReplica() {
+            long before = client.stats().replicaReads();
+            client.replica().within(SETUP_TIMEOUT).sync().get(prefix + "present");
+            return client.stats().replicaReads() > before;
+        }
+
+        private boolean replicasCanAnswer() {
+            Position required = Objects.requireNonNull(maxSeen);
+            List<CompletableFuture<Boolean>> replies = replicas.stream()
+                    .map(StatefulRedisConnection::async)
+                    .map(replica -> replica.get(prefix + "present")
+                            .thenCombine(
+                                    replica.info("replication"),
+                                    (read, info) -> value.equals(read) && isReplicaAt(required, info))
+                            .exceptionally(failure -> false)
+                            .toCompletableFuture()
+                            .completeOnTimeout(false, SETUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS))
+                    .toList();
+            return replies.stream().allMatch(CompletableFuture::join);
+        }
+
+        private static boolean isReplicaAt(Position required, String reply) {
+            ReplicationInfo info = ReplicationInfo.parse(reply);
+            return info.role() == Role.REPLICA
+                    && info.position().history().equals(required.history())
+                    && info.position().offset() >= required.offset();
+        }
+
+        void start() {
+            fromNanos = servers.now();
+            RedisCommands<String, String> shared = client.session().sync();
+            spawn(() -> shared.del(prefix + "deleted"));
+            spawn(() ->
+                    shared.eval("return redis.call('INCR', KEYS[1])", ScriptOutputType.INTEGER, prefix + "counter"));
+            spawn(() -> shared.blpop(0.01, prefix + "queue"));
+            spawn(this::checkReplicas);
+            Map.of(
+                            "replica()",
+                            client.replica(),
+                            "session()",
+                            client.session(),
+                            "any()",
+                            client.replica().reading(Consistency.any()))
+                    .forEach((name, view) -> {
+                        spawn(() -> keepReading(name, view, "present", value));
+                        spawn(() -> keepReading(name, view, "absent", null));
+                    });
+        }
+
+        /** The first task to end ends the outage. For example, a reply of the primary may raise what reads require. */
+        private void spawn(Runnable task) {
+            threads.add(Daemons.start("drill-availability", () -> {
+                try {
+                    task.run();
+                } catch (RedisException e) {
+                    LOG.debug("A call failed in the outage", e);
+                } finally {
+                    over = true;
+                }
+            }));
+        }
+
+        private void checkReplicas() {
+            try {
+                for (long at = servers.now(); replicasCanAnswer() && !over; at = servers.now()) {
+                    replicaChecks.add(at);
+                    LockSupport.parkNanos(CHECK_INTERVAL_NANOS);
+                }
+            } finally {
+                end();
+            }
+        }
+
+        private void keepReading(String viewName, View<String, String> view, String key, @Nullable String expected) {
+            while (!over) {
+                LockSupport.parkNanos(READ_INTERVAL_NANOS);
+                long invoked = servers.now();
+                String failure;
+                try {
+                    String read = view.sync().get(prefix + key);
+                    failure = Objects.equals(read, expected) ? null : "the wrong value " + read;
+                } catch (RuntimeException e) {
+                    failure = e.getClass().getSimpleName();
+                }
+                reads.add(new ProbedOutage.Read(
+                        "of the " + key + " key by " + viewName, invoked, servers.now(), failure));
+            }
+        }
+
+        void end() {
+            over = true;
+            replicas.forEach(StatefulRedisConnection::close);
+        }
+    }
+}
