@@ -82,6 +82,12 @@
       <artifactId>postgresql</artifactId>
     </dependency>
 
+    <!-- For the comparison with pooled Lettuce. -->
+    <dependency>
+      <groupId>org.apache.commons</groupId>
+      <artifactId>commons-pool2</artifactId>
+    </dependency>
+
     <!-- What is killed, and what is not. -->
     <dependency>
       <groupId>dev.lockstep</groupId>

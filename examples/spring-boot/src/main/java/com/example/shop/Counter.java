@@ -41,6 +41,11 @@ class Counter {
                 .toList();
     }
 
+    @GetMapping("/products/{product}")
+    Offer product(@PathVariable String product) {
+        return new Offer(product, price(product));
+    }
+
     @PutMapping("/products/{product}")
     Offer change(@PathVariable String product, @RequestParam BigDecimal amount) {
         if (amount.signum() <= 0 || amount.scale() > 2 || amount.precision() > 6) {

@@ -1,0 +1,88 @@
+package com.example.pair;
+
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** The failed and the slow requests of one scenario, by kind and variant. */
+record AvailabilityTable(String scenario, List<Response> responses) {
+
+    /** Lockstep may wait longer for these by design, so they are shown but not compared. */
+    private static final Set<RequestKind> APART = Set.of(RequestKind.EVICTION, RequestKind.READ_OWN_WRITE);
+
+    /** The kinds of which Lockstep with the guide's settings has more than Lettuce. One second's requests count as scatter. */
+    List<RequestKind> worseKinds() {
+        return Stream.of(RequestKind.values())
+                .filter(kind -> !APART.contains(kind))
+                .filter(kind -> failedOrSlow(Variant.GUIDE, inRow(kind)).size()
+                        > failedOrSlow(Variant.LETTUCE, inRow(kind)).size() + kind.perSecond)
+                .toList();
+    }
+
+    private static Predicate<Response> inRow(RequestKind kind) {
+        return response -> response.kind() == kind && !response.wasWriteInFlight();
+    }
+
+    private List<Response> failedOrSlow(Variant variant, Predicate<Response> row) {
+        return responses.stream()
+                .filter(response -> response.variant() == variant && response.isFailedOrSlow())
+                .filter(row)
+                .toList();
+    }
+
+    String markdown() {
+        StringBuilder text = new StringBuilder(row(scenario, "Requests", variant -> variant.title));
+        text.append("|---".repeat(2 + Variant.values().length)).append("|\n");
+        List<RequestKind> worse = worseKinds();
+        for (RequestKind kind : RequestKind.values()) {
+            long sent = responses.stream()
+                    .filter(response -> response.kind() == kind && response.variant() == Variant.GUIDE)
+                    .count();
+            if (sent > 0) {
+                String title = (APART.contains(kind) ? "*Apart:* " : "")
+                        + kind.title
+                        + (worse.contains(kind) ? " **(worse)**" : "");
+                text.append(row(title, String.valueOf(sent), variant -> cell(variant, inRow(kind))));
+            }
+        }
+        return text
+                + row(
+                        "*Apart:* write in flight",
+                        "-",
+                        variant -> variant == Variant.LETTUCE ? "-" : cell(variant, Response::wasWriteInFlight));
+    }
+
+    private String cell(Variant variant, Predicate<Response> row) {
+        List<Response> bad = failedOrSlow(variant, row);
+        long failed =
+                bad.stream().filter(response -> response.failure() != null).count();
+        return bad.isEmpty() ? "0" : failed + " + " + (bad.size() - failed);
+    }
+
+    private static String row(String title, String requests, Function<Variant, String> cell) {
+        return Stream.of(Variant.values())
+                .map(cell)
+                .collect(Collectors.joining(" | ", "| " + title + " | " + requests + " | ", " |\n"));
+    }
+
+    /** One line for each failed or slow request. */
+    String details() {
+        long origin = responses.get(0).sentNanos();
+        return responses.stream()
+                .filter(Response::isFailedOrSlow)
+                .map(response -> String.format(
+                        Locale.ROOT,
+                        "%s %s at %.2f s took %d ms: %s%n",
+                        response.variant(),
+                        response.kind(),
+                        (response.sentNanos() - origin) / 1e9,
+                        response.latency().toMillis(),
+                        Objects.requireNonNullElse(response.failure(), "slow")))
+                .collect(Collectors.joining());
+    }
+}

@@ -1,0 +1,116 @@
+package com.example.pair;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedisException;
+import dev.lockstep.local.LocalServer;
+import io.lettuce.core.cluster.SlotHash;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+
+/** What happens to the servers. In a cluster, a single fault strikes the shard that has the stream and the queue. */
+enum Fault {
+    PRIMARY_KILLED,
+    PRIMARY_FROZEN,
+    REPLICA_KILLED,
+    ROLLING_RESTART;
+
+    private static final Duration BEFORE = Duration.ofSeconds(2);
+    private static final Duration AFTER = Duration.ofSeconds(10);
+    private static final Duration REPLICA_DOWNTIME = Duration.ofSeconds(10);
+    private static final Duration STEP_INTERVAL = Duration.ofSeconds(2);
+    private static final Duration RECOVERY_TIMEOUT = Duration.ofSeconds(90);
+
+    /** Returns a while after the deployment has recovered, so that a client which is late to notice is charged with that. */
+    void inject(LocalDeployment redis) {
+        LocalServer primary = redis.sentinels().isEmpty() ? redis.primary(SlotHash.getSlot("{0}")) : redis.primary();
+        List<LocalServer> replicas = redis.replicas(primary);
+        sleep(BEFORE);
+        switch (this) {
+            case PRIMARY_KILLED -> {
+                primary.kill();
+                awaitPromotion(replicas);
+            }
+            case PRIMARY_FROZEN -> {
+                primary.pause();
+                awaitPromotion(replicas);
+                sleep(STEP_INTERVAL);
+                primary.resume();
+            }
+            case REPLICA_KILLED -> {
+                // Lettuce keeps to one replica. The busiest one is used by all applications.
+                LocalServer replica = replicas.stream()
+                        .max(Comparator.comparingLong(server -> server.calls("get")))
+                        .orElseThrow();
+                replica.kill();
+                sleep(REPLICA_DOWNTIME);
+                replica.restart();
+            }
+            case ROLLING_RESTART -> redis.primaries().forEach(each -> restartShard(redis, each));
+        }
+        sleep(AFTER);
+    }
+
+    /** Restarts the replicas, orders a failover with Redis' own command, and restarts the former primary. */
+    private static void restartShard(LocalDeployment redis, LocalServer primary) {
+        List<LocalServer> replicas = redis.replicas(primary);
+        replicas.forEach(Fault::restart);
+        await(
+                "the failover to be accepted",
+                () -> "OK"
+                        .equals(
+                                redis.sentinels().isEmpty()
+                                        ? replicas.get(0).command("CLUSTER", "FAILOVER")
+                                        : redis.sentinels().get(0).command("SENTINEL", "FAILOVER", "mymaster")));
+        awaitPromotion(replicas);
+        awaitInSync(primary);
+        restart(primary);
+    }
+
+    private static void restart(LocalServer replica) {
+        ProcessHandle.of(replica.pid()).ifPresent(ProcessHandle::destroy);
+        await(replica.name() + " to shut down", () -> !replica.isAlive());
+        replica.restart();
+        awaitInSync(replica);
+    }
+
+    private static void awaitInSync(LocalServer replica) {
+        await(replica.name() + " to follow a primary", () -> reports(replica, "master_link_status:up"));
+        sleep(STEP_INTERVAL);
+    }
+
+    private static void awaitPromotion(List<LocalServer> replicas) {
+        await("a replica's promotion", () -> replicas.stream().anyMatch(replica -> reports(replica, "role:master")));
+    }
+
+    private static boolean reports(LocalServer server, String line) {
+        return String.valueOf(server.command("INFO", "replication")).contains(line);
+    }
+
+    private static void await(String what, BooleanSupplier condition) {
+        long deadline = System.nanoTime() + RECOVERY_TIMEOUT.toNanos();
+        LocalRedisException lastError = null;
+        while (System.nanoTime() - deadline < 0) {
+            try {
+                if (condition.getAsBoolean()) {
+                    return;
+                }
+            } catch (LocalRedisException e) {
+                lastError = e;
+            }
+            sleep(Duration.ofMillis(100));
+        }
+        throw new IllegalStateException("Waited " + RECOVERY_TIMEOUT.toSeconds() + " s in vain for " + what, lastError);
+    }
+
+    static void sleep(Duration time) {
+        try {
+            TimeUnit.NANOSECONDS.sleep(time.toNanos());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException(e);
+        }
+    }
+}

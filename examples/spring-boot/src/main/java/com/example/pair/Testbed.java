@@ -1,0 +1,96 @@
+package com.example.pair;
+
+import dev.lockstep.drill.LocalPostgres;
+import dev.lockstep.local.LocalDeployment;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Locale;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import org.springframework.jdbc.core.simple.JdbcClient;
+
+/** Redis, PostgreSQL, and the application in each {@link Variant}. Each has its own database and its own keys. */
+final class Testbed implements AutoCloseable {
+
+    private static final Duration WARM_UP_ROUND = Duration.ofSeconds(4);
+    private static final int MAX_WARM_UP_ROUNDS = 10;
+
+    private final Topology topology;
+    private final LocalPostgres postgres;
+    private final LocalDeployment redis;
+    private final List<ShopProcess> shops = new ArrayList<>();
+
+    Testbed(Topology topology) {
+        this.topology = topology;
+        this.postgres = LocalPostgres.start();
+        try {
+            this.redis = topology.start();
+        } catch (RuntimeException e) {
+            postgres.close();
+            throw e;
+        }
+    }
+
+    LocalDeployment redis() {
+        return redis;
+    }
+
+    /** Starts the applications, and returns once all of them answer every kind of request in time. */
+    void start(Function<Variant, List<String>> propertiesOf) {
+        for (Variant variant : Variant.values()) {
+            String database = variant.name().toLowerCase(Locale.ROOT);
+            JdbcClient.create(postgres.source())
+                    .sql("create database " + database)
+                    .update();
+            List<String> properties = new ArrayList<>(topology.properties(redis));
+            properties.add("spring.datasource.url=" + postgres.url(database));
+            properties.addAll(propertiesOf.apply(variant));
+            shops.add(new ShopProcess(variant, properties));
+        }
+        shops.forEach(ShopProcess::prepare);
+        for (int round = 1; ; round++) {
+            List<Response> bad = loadDuring(() -> Fault.sleep(WARM_UP_ROUND)).stream()
+                    .filter(Response::isFailedOrSlow)
+                    .toList();
+            if (bad.isEmpty()) {
+                return;
+            }
+            if (round == MAX_WARM_UP_ROUNDS) {
+                throw new IllegalStateException(
+                        "Requests fail or are slow without any fault; is the machine idle? For example: " + bad.get(0));
+            }
+        }
+    }
+
+    /** Sends all applications the same requests while the action runs. The rate is fixed, however long they take to answer. */
+    List<Response> loadDuring(Runnable action) {
+        List<RequestKind> second = new ArrayList<>();
+        topology.requestKinds().forEach(kind -> second.addAll(Collections.nCopies(kind.perSecond, kind)));
+        Random random = new Random(1);
+        List<CompletableFuture<Response>> responses = new ArrayList<>();
+        CompletableFuture<Void> running = CompletableFuture.runAsync(action, task -> new Thread(task, "fault").start());
+        long dueNanos = System.nanoTime();
+        while (!running.isDone()) {
+            Collections.shuffle(second, random);
+            for (RequestKind kind : second) {
+                int item = random.nextInt(ShopApplication.ITEMS);
+                shops.forEach(shop -> responses.add(shop.send(kind, item)));
+                dueNanos += 1_000_000_000 / second.size();
+                Fault.sleep(Duration.ofNanos(dueNanos - System.nanoTime()));
+            }
+        }
+        running.join();
+        return responses.stream().map(CompletableFuture::join).toList();
+    }
+
+    @Override
+    public void close() {
+        try (postgres;
+                redis) {
+            shops.forEach(ShopProcess::close);
+        }
+    }
+}

@@ -1,0 +1,48 @@
+package com.example.pair;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+
+class AvailabilityTableTest {
+
+    private final List<Response> responses = new ArrayList<>();
+
+    private AvailabilityTable add(int count, Variant variant, RequestKind kind, long millis, @Nullable String failure) {
+        responses.addAll(
+                Collections.nCopies(count, new Response(variant, kind, 0, Duration.ofMillis(millis), failure)));
+        return new AvailabilityTable("Sentinel", List.copyOf(responses));
+    }
+
+    @Test
+    void failedAndSlowRequestsTogetherMayExceedLettucesByOneSecondsRequests() {
+        add(3, Variant.LETTUCE, RequestKind.READ, 2_000, null);
+        add(50, Variant.GUIDE, RequestKind.READ, 5, null);
+        assertThat(add(7, Variant.GUIDE, RequestKind.READ, 2_000, null).worseKinds())
+                .isEmpty();
+
+        AvailabilityTable table = add(1, Variant.GUIDE, RequestKind.READ, 5, "500");
+
+        assertThat(table.worseKinds()).containsExactly(RequestKind.READ);
+        assertThat(table.markdown()).contains("| `GET` **(worse)** | 58 | 0 + 3 | 1 + 7 | 0 |");
+    }
+
+    @Test
+    void anUnknownOutcomeIsShownApartOnlyForAWrite() {
+        add(9, Variant.GUIDE, RequestKind.EVICTION, 2_000, null);
+        add(8, Variant.GUIDE, RequestKind.RATE_LIMITER, 5, "500 OutcomeUnknownException");
+
+        AvailabilityTable table = add(7, Variant.GUIDE, RequestKind.READ, 5, "500 OutcomeUnknownException");
+
+        assertThat(table.worseKinds()).containsExactly(RequestKind.READ);
+        assertThat(table.markdown())
+                .contains(
+                        "| *Apart:* `@CacheEvict` | 9 | 0 | 0 + 9 | 0 |",
+                        "| *Apart:* write in flight | - | - | 8 + 0 | 0 |");
+    }
+}
