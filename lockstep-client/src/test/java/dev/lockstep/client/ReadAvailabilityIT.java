@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.lockstep.client.internal.route.SlotLabels;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
@@ -25,6 +26,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
 
 /** Promise 21. No failover comes within these tests, so a read that waits for a primary fails. */
 @Timeout(120)
@@ -97,6 +100,13 @@ class ReadAvailabilityIT {
                 assertThat(view.sync().exists("price", "absent")).isOne();
             }
             assertWaits(cache.session(), "mine");
+            var onEventLoop = cache.session().within(BOUND).async();
+            Mono<String> besideScript = Mono.fromCompletionStage(() -> {
+                onEventLoop.eval("return 1", ScriptOutputType.INTEGER, "limit");
+                return onEventLoop.get("price");
+            });
+            assertThat(besideScript.subscribeOn(Schedulers.parallel()).block()).isEqualTo("1");
+            assertThat(cache.stats().primaryReads()).isZero();
         }
     }
 
@@ -261,6 +271,29 @@ class ReadAvailabilityIT {
             // It does not say that no slot has moved there.
             assertWaits(cache.newSession(ofEarlierRelease).session(), "b");
             assertThat(cache.stats().rollbacks()).isZero();
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void aTokenCoversAHitOfANearCacheAndASlotThatHasMoved() {
+        try (LocalDeployment redis = LocalRedis.cluster().start();
+                Lockstep cache = Lockstep.connect(redis.uri());
+                var near = TrackedReads.over(cache.session(), new ConcurrentHashMap<>(), NEVER, NEVER)) {
+            cache.primary().sync().set("b", "1");
+            Session user = cache.newSession();
+            assertThat(user.token().seen()).containsOnlyKeys(SlotLabels.OTHERS_UNSEEN);
+            await().atMost(BOUND)
+                    .until(() ->
+                            near.read("b").toCompletableFuture().join() != null && near.current("b", user) != null);
+            assertThat(user.token().seen()).hasSize(2);
+
+            int slot = SlotHash.getSlot("b");
+            assertThat(redis.moveSlots(redis.primary(slot), redis.primary(SlotHash.getSlot("a")), List.of(slot))
+                            .run())
+                    .isTrue();
+            assertThat(cache.primary().sync().get("b")).isEqualTo("1");
+            assertThat(user.token().seen()).doesNotContainKey(SlotLabels.OTHERS_UNSEEN);
         }
     }
 

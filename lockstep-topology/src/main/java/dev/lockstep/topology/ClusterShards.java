@@ -296,6 +296,9 @@ final class ClusterShards implements Shards {
         return roster.seats().stream()
                 .map(seat -> {
                     Shard shard = watch(seat).shard(seat.slots());
+                    if (watch(seat).believed() == null) { // only the maps know its epoch
+                        shard = new Shard(shard.name(), shard.slots(), seat.epoch(), null, shard.replicas());
+                    }
                     ClusterNode claimant = decision.nodes().get(seat.claimant());
                     int first = seat.slots().isEmpty()
                             ? KeySlot.COUNT

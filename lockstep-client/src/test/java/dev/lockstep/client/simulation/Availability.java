@@ -1,6 +1,7 @@
 package dev.lockstep.client.simulation;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -126,7 +127,10 @@ final class Availability {
 
     private boolean canRuleOutMigration(Server primary) {
         Server other = servers.primaries[1 - primary.shard];
-        return (!primary.runs() || !client.reaches(primary)) && answers(other) && !other.writesPaused;
+        return (!primary.runs() || !client.reaches(primary))
+                && answers(other)
+                && !other.writesPaused
+                && Arrays.equals(other.configEpochs, servers.configEpochs);
     }
 
     private boolean answers(Server server) {

@@ -62,6 +62,7 @@ final class Server {
     int[] owners;
 
     Server[] primaries;
+    int[] configEpochs;
 
     /** The slot that this node exports or imports; -1 for none. */
     int migrating = -1;
@@ -315,6 +316,22 @@ final class Server {
                 loading,
                 isPrimary() ? 0 : 100,
                 attached());
+    }
+
+    /** {@code CLUSTER NODES}, without the lines of other replicas. */
+    String clusterNodes() {
+        StringBuilder text =
+                new StringBuilder(isPrimary() ? "" : number + " " + address + " myself,slave - 0 0 0 connected\n");
+        for (Server primary : primaries) {
+            boolean myself = primary.shard == shard && isPrimary();
+            text.append(primary.number + " " + primary.address + (myself ? " myself,master" : " master") + " - 0 0 "
+                    + configEpochs[primary.shard] + " connected");
+            for (int slot = 0; slot < owners.length; slot++) {
+                text.append(owners[slot] == primary.shard ? " " + slot : "");
+            }
+            text.append(myself && importing >= 0 ? " [" + importing + "-<-other]\n" : "\n");
+        }
+        return text.toString();
     }
 
     String infoText() {

@@ -27,6 +27,9 @@ final class Servers {
     /** The shard of each slot; empty without a cluster. */
     final int[] owners;
 
+    /** The configuration epoch of each shard. */
+    final int[] configEpochs;
+
     /** When the sentinels or the cluster announce each shard's present primary. */
     final long[] announcedAt;
 
@@ -65,6 +68,7 @@ final class Servers {
         this.world = world;
         this.cluster = shards > 1;
         this.primaries = new Server[shards];
+        this.configEpochs = IntStream.rangeClosed(1, shards).toArray();
         this.announcedAt = new long[shards];
         this.owners = IntStream.range(0, cluster ? SLOTS : 0)
                 .map(slot -> slot % shards)
@@ -152,6 +156,7 @@ final class Servers {
         everSplit |= primaries[replica.shard].alive;
         primaries[replica.shard] = replica;
         announcedAt[replica.shard] = world.now() + world.upTo(100 * World.MILLIS);
+        configEpochs[replica.shard] = maxEpoch() + 1;
         promotedAgain |= replica.wasPrimary;
         gossip(replica);
         if (!cluster && !world.oneIn(4, "by-hand")) {
@@ -223,6 +228,7 @@ final class Servers {
 
     private void gossip(Server server) {
         server.owners = owners.clone();
+        server.configEpochs = configEpochs.clone();
         server.primaries = primaries.clone();
         if (server.migrating >= 0 && owners[server.migrating] != server.shard) {
             server.migrating = -1;
@@ -253,8 +259,15 @@ final class Servers {
         world.say(() -> to + " owns slot " + slot + " now");
         moving = -1;
         owners[slot] = to.shard;
+        if (configEpochs[to.shard] < maxEpoch()) {
+            configEpochs[to.shard] = maxEpoch() + 1;
+        }
         to.importing = -1;
         gossip(to);
         recover();
+    }
+
+    private int maxEpoch() {
+        return IntStream.of(configEpochs).max().orElseThrow();
     }
 }

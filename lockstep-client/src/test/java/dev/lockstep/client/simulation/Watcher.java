@@ -29,6 +29,7 @@ final class Watcher implements TopologySource {
     private final Node[] nodes;
     private final Server[] believed;
     private final int[] epochs;
+    private final int[] configEpochs;
     private int[] owners;
     private Topology current = new Topology(0, List.of());
     private long nextPollAt = Long.MAX_VALUE;
@@ -41,6 +42,7 @@ final class Watcher implements TopologySource {
         this.client = client;
         this.nodes = new Node[servers.all.size()];
         this.believed = servers.primaries.clone();
+        this.configEpochs = new int[believed.length];
         this.epochs = new int[believed.length];
     }
 
@@ -73,6 +75,10 @@ final class Watcher implements TopologySource {
                 believed[shard] = primary;
                 epochs[shard] = primary.epoch;
                 changed = true;
+            }
+            if ((believed[shard] == primary && leads(primary)) || nodes[believed[shard].number].info() == null) {
+                changed |= configEpochs[shard] != servers.configEpochs[shard];
+                configEpochs[shard] = servers.configEpochs[shard];
             }
             urgent |= !stands || primary.epoch > epochs[shard];
         }
@@ -125,7 +131,7 @@ final class Watcher implements TopologySource {
                     slots.add(new SlotRange(slot, slot));
                 }
             }
-            shards.add(new Shard("shard-" + primary.shard, slots, epochs[primary.shard], first, replicas));
+            shards.add(new Shard("shard-" + primary.shard, slots, configEpochs[primary.shard], first, replicas));
         }
         Topology next = new Topology(++versions, shards);
         lastPublishAt = Math.max(lastPublishAt, world.now() + world.upTo(versions == 1 ? 0 : 2 * World.MILLIS));

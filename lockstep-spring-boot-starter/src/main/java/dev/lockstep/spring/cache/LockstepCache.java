@@ -55,6 +55,9 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
 
     private static final long REPEATED_WITHIN = Duration.ofSeconds(1).toNanos();
 
+    /** Spring does not say whether a put stores a loaded value. A miss from a replica does not show that the primary can take it. */
+    private static final ThreadLocal<byte @Nullable []> LAST_MISS = new ThreadLocal<>();
+
     private final Common common;
     private final Outages outages;
     private final @Nullable NearValues near;
@@ -109,10 +112,19 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
         Session session = near == null ? null : common.factory().session();
         Tracked<NearValue> there = near == null ? null : near.find(name, session);
         Object found = there != null ? counted(there.value()) : outages.read(name, () -> ask(key, name, session));
-        if (found == null && outages.lacksPrimary(name)) {
-            outages.missedWithoutPrimary(scope(), name);
+        if (found == null) {
+            noteIfWithoutPrimary(name);
+            if (common.factory().readsFromReplicas()) {
+                LAST_MISS.set(name);
+            }
         }
         return found;
+    }
+
+    private void noteIfWithoutPrimary(byte[] missed) {
+        if (outages.lacksPrimary(missed)) {
+            outages.missedWithoutPrimary(scope(), missed);
+        }
     }
 
     private @Nullable Object ask(Object key, byte[] name, @Nullable Session session) {
@@ -311,7 +323,13 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
         supersede(name);
         if (BlockingThreads.here()) {
             Duration life = Expiries.of(this, key, value);
-            outages.write(scope(), name, () -> store(name, bytes, life));
+            if (Arrays.equals(LAST_MISS.get(), name)) {
+                LAST_MISS.remove();
+                noteIfWithoutPrimary(name);
+                outages.fill(scope(), name, () -> store(name, bytes, life));
+            } else {
+                outages.write(scope(), name, () -> store(name, bytes, life));
+            }
         } else {
             addPending(name, new NearValue(bytes), writeLater(key, name, value, bytes));
         }

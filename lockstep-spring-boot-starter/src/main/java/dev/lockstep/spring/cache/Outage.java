@@ -3,11 +3,11 @@ package dev.lockstep.spring.cache;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.spring.LockstepConnectionFactory;
 import java.nio.ByteBuffer;
-import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.data.redis.connection.RedisConnection;
@@ -22,8 +22,10 @@ final class Outage {
 
     private static final int REMOVED_TOGETHER = 500;
 
-    /** Replicas may lack the last writes to a few keys. If reads of this many fail, the others are not tried either. */
-    private static final int MAX_UNREADABLE_KEYS = 8;
+    /** Replicas may lack the last writes to a few keys. After this many failures in a row, only a sample of reads is tried. */
+    private static final int MAX_READ_FAILURES = 8;
+
+    private static final int READS_PER_SAMPLE = 100;
 
     private final LockstepConnectionFactory factory;
     private final byte[] probe;
@@ -36,9 +38,6 @@ final class Outage {
     @GuardedBy("this")
     private Set<ByteBuffer> removing = Set.of();
 
-    @GuardedBy("this")
-    private final Set<ByteBuffer> unreadable = new HashSet<>();
-
     /** The scopes whose keys found no room. */
     @GuardedBy("this")
     private final Set<CacheScope> overflown = new LinkedHashSet<>();
@@ -47,6 +46,8 @@ final class Outage {
     private boolean over;
 
     private volatile boolean takesWrites;
+    private final AtomicInteger readFailures = new AtomicInteger();
+    private final AtomicInteger skippedReads = new AtomicInteger();
     private final AtomicBoolean callFailed = new AtomicBoolean();
 
     /** @param probe a key whose shard is back once it can be read */
@@ -66,10 +67,12 @@ final class Outage {
         return !callFailed.getAndSet(true);
     }
 
-    synchronized void readFailed(byte[] key) {
-        if (unreadable.size() < MAX_UNREADABLE_KEYS) {
-            unreadable.add(ByteBuffer.wrap(key));
-        }
+    void readFailed() {
+        readFailures.incrementAndGet();
+    }
+
+    void readSucceeded() {
+        readFailures.set(0);
     }
 
     synchronized boolean hasNoted(byte[] key) {
@@ -77,8 +80,8 @@ final class Outage {
         return changed.contains(name) || removing.contains(name) || !overflown.isEmpty();
     }
 
-    synchronized boolean isUnreadable(byte[] key) {
-        return unreadable.size() == MAX_UNREADABLE_KEYS || unreadable.contains(ByteBuffer.wrap(key));
+    boolean allowsRead() {
+        return readFailures.get() < MAX_READ_FAILURES || skippedReads.incrementAndGet() % READS_PER_SAMPLE == 0;
     }
 
     /** Notes a key for removal; false if the outage is over already. */

@@ -78,7 +78,7 @@ final class Outages implements AutoCloseable {
     }
 
     private boolean replicasMayAnswer(Outage outage, byte[] key) {
-        if (outage.hasNoted(key) || outage.isUnreadable(key)) {
+        if (byShard.values().stream().anyMatch(any -> any.hasNoted(key)) || !outage.allowsRead()) {
             return false;
         }
         Shard shard = ownerOf(key);
@@ -96,7 +96,8 @@ final class Outages implements AutoCloseable {
             return false;
         }
         Node primary = shard.primary();
-        return (primary == null || !primary.reachable()) && factory.lockstep().trouble() != null;
+        return (primary == null || !primary.reachable() || factory.lockstep().isolation() != null)
+                && factory.lockstep().trouble() != null;
     }
 
     void missedWithoutPrimary(CacheScope scope, byte[] key) {
@@ -127,21 +128,31 @@ final class Outages implements AutoCloseable {
             return null;
         }
         try {
-            return LockstepConnectionFactory.within(patience, question);
+            return succeeded(key, LockstepConnectionFactory.within(patience, question));
         } catch (RuntimeException e) {
             readFailed(key, e);
             return null;
         }
     }
 
+    private <T> @Nullable T succeeded(byte[] key, @Nullable T value) {
+        Outage outage = outageOf(key);
+        if (outage != null) {
+            outage.readSucceeded();
+        }
+        return value;
+    }
+
     /** As {@link #read}, for a read that was sent; without a value its future completes on a thread that may block. */
     <T> CompletableFuture<@Nullable T> readLater(byte[] key, CompletableFuture<@Nullable T> question) {
         CompletableFuture<@Nullable T> answer = patience == null
                 ? question
-                : question.orTimeout(patience.toMillis(), TimeUnit.MILLISECONDS).exceptionally(failure -> {
-                    readFailed(key, runtime(failure));
-                    return null;
-                });
+                : question.orTimeout(patience.toMillis(), TimeUnit.MILLISECONDS)
+                        .<@Nullable T>thenApply(value -> succeeded(key, value))
+                        .exceptionally(failure -> {
+                            readFailed(key, runtime(failure));
+                            return null;
+                        });
         return answer.thenCompose(value -> value == null
                 ? CompletableFuture.supplyAsync(() -> null, BlockingThreads.LATER)
                 : CompletableFuture.completedFuture(value));
@@ -153,7 +164,7 @@ final class Outages implements AutoCloseable {
             throw failure;
         }
         bypassed.increment();
-        begin(key, failure).readFailed(key);
+        begin(key, failure).readFailed();
     }
 
     /** Changes a key of a cache, or notes that it has to be removed. */

@@ -41,6 +41,7 @@ class CacheReplicaReadsIT {
                                 .writing(Durability.allReplicas())
                                 .sync()
                                 .set("replicated", "1");
+                        assertThat(cache.get("missed before")).isNull();
                         LocalServer primary = redis.primary();
                         primary.pause();
                         await().atMost(BOUND)
@@ -75,6 +76,7 @@ class CacheReplicaReadsIT {
     @Test
     void aLoadDoesNotWaitToBeStoredButAnEvictionStillWaits() {
         withFrozenPrimary("1h", "lockstep.view=primary-preferred", (cache, primary) -> {
+            cache.put("missed before", "2");
             assertThat(cache.get("fig")).isNull();
             cache.put("fig", "2");
             assertThat(cache.retrieve("lime").join()).isNull();

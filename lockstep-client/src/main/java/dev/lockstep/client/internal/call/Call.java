@@ -36,6 +36,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import reactor.core.scheduler.NonBlocking;
 
 /**
  * One command of the application, with its policy, its deadline and its outcome. A call ends exactly once.
@@ -106,6 +107,8 @@ public final class Call {
     /** Where the call counts as an unanswered write; null if it does not. */
     private volatile @Nullable PendingWrites counted;
 
+    private KeyBuckets pendingBuckets;
+
     /** Whether several threads wait for this read, none of which had a pending write to its key. */
     public boolean coalesced;
 
@@ -151,6 +154,11 @@ public final class Call {
     /** Whether an attempt on a silent primary was abandoned. That happens once, since the read itself may be the slow command. */
     public boolean abandonedOnPrimary;
 
+    // For the counters, which count a read once however often it is rerouted.
+    public boolean rerouted;
+    public boolean fellToPrimary;
+    public boolean foundNoReplica;
+
     /** The position that a replica must have reached to answer the call; null if any position will do. */
     @Nullable
     public Position required;
@@ -182,6 +190,7 @@ public final class Call {
             policy.floors().wantPositions();
         }
         this.buckets = policy.floors().bucketsOf(command, traits, request);
+        this.pendingBuckets = buckets;
         if (traits.isWrite() && ConditionalWrites.onlyReads(command.getType(), request)) {
             readOnly = true;
         }
@@ -236,9 +245,13 @@ public final class Call {
 
     /** Makes the thread's reads of these keys follow this write to the primary, until the write has ended. */
     public void countAsPendingWrite() {
-        if (counted == null) {
+        if (counted == null && !(command instanceof Waited waited && waited.isAlone())) {
+            if (isFromEventLoop() && isScript() && !keys().isEmpty()) {
+                pendingBuckets =
+                        KeyBuckets.ofDeclaredKeys(command, request); // or it would hold back all requests of the loop
+            }
             PendingWrites pending = policy.floors().pendingWrites;
-            pending.add(caller, buckets);
+            pending.add(caller, pendingBuckets);
             counted = pending;
             if (state == ENDED) {
                 uncount();
@@ -246,10 +259,15 @@ public final class Call {
         }
     }
 
+    /** Whether the calling thread serves many requests, and never blocks. */
+    public boolean isFromEventLoop() {
+        return caller instanceof FastThreadLocalThread || caller instanceof NonBlocking;
+    }
+
     private void uncount() {
         PendingWrites pending = (PendingWrites) COUNTED.getAndSet(this, null);
         if (pending != null) {
-            pending.remove(caller, buckets);
+            pending.remove(caller, pendingBuckets);
         }
     }
 

@@ -3,11 +3,9 @@ package dev.lockstep.client.internal.command;
 import io.lettuce.core.codec.ByteArrayCodec;
 import io.lettuce.core.output.IntegerOutput;
 import io.lettuce.core.output.StatusOutput;
-import io.lettuce.core.output.VoidOutput;
 import io.lettuce.core.protocol.Command;
 import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.CommandType;
-import io.lettuce.core.protocol.ProtocolKeyword;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 
@@ -24,14 +22,6 @@ public final class OwnCommand {
     /** A command whose reply is an integer. */
     public static Command<byte[], byte[], Long> number(CommandType type, Object... arguments) {
         return new Command<>(type, new IntegerOutput<>(ByteArrayCodec.INSTANCE), encoded(arguments));
-    }
-
-    /** A copy of an application's command, of whose reply only an error is kept. */
-    public static Command<byte[], byte[], Void> copyOf(ProtocolKeyword type, Request request) {
-        return new Command<>(
-                type,
-                new VoidOutput<>(ByteArrayCodec.INSTANCE),
-                encoded(request.arguments().toArray()));
     }
 
     private static CommandArgs<byte[], byte[]> encoded(Object[] arguments) {

@@ -107,12 +107,6 @@ public final class Floor implements ReuseTerms.Seen {
                 null));
     }
 
-    /** Whether a token requires the primary's current position, which is not known yet. */
-    public boolean requiresCurrentPosition() {
-        TokenCheck check = tokenCheck.get();
-        return check != null && requiresCurrent(check);
-    }
-
     /** A position outside the lineage may come from a primary that this client does not know yet. */
     private boolean requiresCurrent(TokenCheck check) {
         Lineage lineage = shard.lineageForReads();
@@ -125,16 +119,24 @@ public final class Floor implements ReuseTerms.Seen {
         return check != null && check.requested == null;
     }
 
-    /** @param currentPosition gives a mark that covers all that the primary has executed */
-    public void checkToken(Supplier<Mark> currentPosition) {
+    /**
+     * @param currentPosition gives a mark that covers all that the primary has executed
+     * @return the mark that the check waits for; null if this call has not asked the primary
+     */
+    public @Nullable Mark checkToken(Supplier<Mark> currentPosition) {
         TokenCheck deferred = tokenCheck.get();
         if (deferred == null || deferred.requested != null) {
-            return;
+            return null;
+        }
+        if (!requiresCurrent(deferred)
+                && (deferred.claimed == null || shard.samples().reach(deferred.claimed, shard.lineage()))) {
+            tokenCheck.compareAndSet(deferred, null);
+            return null;
         }
         Mark mark = currentPosition.get();
         TokenCheck running = new TokenCheck(deferred.sinceNanos, deferred.requiresCurrent, deferred.claimed, mark);
         if (!tokenCheck.compareAndSet(deferred, running)) {
-            return;
+            return null;
         }
         mark.whenSettled(() -> {
             Position position = mark.position();
@@ -146,6 +148,7 @@ public final class Floor implements ReuseTerms.Seen {
             }
             tokenCheck.compareAndSet(running, position == null ? deferred : null);
         });
+        return mark;
     }
 
     /** No true position is beyond the primary's, so a forged token can require no more than that. */

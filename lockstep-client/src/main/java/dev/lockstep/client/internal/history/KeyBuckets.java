@@ -31,10 +31,14 @@ public final class KeyBuckets {
     }
 
     static KeyBuckets of(RedisCommand<?, ?, ?> command, Request request) {
-        KeyScope scope = KeyScope.of(command);
-        if (scope != KeyScope.DECLARED) {
-            return scope == KeyScope.NONE ? NONE : ALL;
-        }
+        return switch (KeyScope.of(command)) {
+            case NONE -> NONE;
+            case DECLARED -> ofDeclaredKeys(command, request);
+            case ANY -> ALL;
+        };
+    }
+
+    public static KeyBuckets ofDeclaredKeys(RedisCommand<?, ?, ?> command, Request request) {
         BitSet indexes = new BitSet(COUNT);
         request.eachKey(
                 KeySpec.of(command.getType()),

@@ -21,7 +21,7 @@ public final class TrackingPeriod {
         /** Whether the shard owns the slot, and the slot has moved exactly so many times. */
         boolean owns(int slot, int moves);
 
-        /** Whether the report includes everything that the session has seen of the shard. */
+        /** Whether the report includes everything that the session has seen of the shard. If so, the session has seen it now. */
         boolean isCovered(Floors session, Report report);
     }
 

@@ -1,14 +1,12 @@
 package dev.lockstep.client.internal.link;
 
 import dev.lockstep.client.internal.call.Call;
-import dev.lockstep.client.internal.command.OwnCommand;
 import dev.lockstep.client.internal.runtime.Connection;
 import dev.lockstep.client.internal.runtime.Scheduler;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.Patience;
-import io.lettuce.core.protocol.CommandType;
 import io.lettuce.core.protocol.RedisCommand;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -122,14 +120,6 @@ public final class NodeLink implements Call.Carrier {
         return send(new Attempt(command, this, own));
     }
 
-    /** As {@link #send(RedisCommand, Attempt.Own)}, directly after an {@code ASKING}. */
-    public boolean sendAsking(RedisCommand<?, ?, ?> command, Attempt.Own asking, Attempt.Own own) {
-        return !dead
-                && enqueue(List.of(
-                        new Attempt(OwnCommand.text(CommandType.ASKING), this, asking),
-                        new Attempt(command, this, own)));
-    }
-
     private boolean send(Attempt attempt) {
         if (dead || !outbox.add(attempt)) {
             return false;
@@ -147,10 +137,6 @@ public final class NodeLink implements Call.Carrier {
         for (int i = 0; i < calls.size(); i++) {
             attempts.add(new Attempt(calls.get(i), this));
         }
-        return enqueue(attempts);
-    }
-
-    private boolean enqueue(List<Attempt> attempts) {
         if (!outbox.addAll(attempts)) {
             return false;
         }

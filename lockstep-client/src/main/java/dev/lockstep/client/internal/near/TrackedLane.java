@@ -14,6 +14,7 @@ import dev.lockstep.client.internal.primary.PrimaryLane;
 import dev.lockstep.client.internal.runtime.Backoff;
 import dev.lockstep.client.internal.runtime.Durations;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.internal.Causes;
 import io.lettuce.core.RedisCommandExecutionException;
@@ -87,7 +88,12 @@ public final class TrackedLane implements TrackingPeriod.Shard {
     @Override
     public boolean isCovered(Floors session, TrackingPeriod.Report report) {
         Floor floor = session.of(shard.history);
-        return floor.isCoveredBy(report, KeyBuckets.ALL);
+        boolean covered = floor.isCoveredBy(report, KeyBuckets.ALL);
+        Position position = report.position();
+        if (covered && position != null) {
+            floor.raise(KeyBuckets.ALL, position); // its token must cover the hit
+        }
+        return covered;
     }
 
     /** Sends a read; false if the lane has no usable link. */

@@ -7,8 +7,12 @@ import dev.lockstep.client.internal.call.Confirmation;
 import dev.lockstep.client.internal.call.Deadlines;
 import dev.lockstep.client.internal.call.Freshness;
 import dev.lockstep.client.internal.call.Policy;
+import dev.lockstep.client.internal.command.CommandTraits;
+import dev.lockstep.client.internal.command.OwnCommand;
+import dev.lockstep.client.internal.command.Request;
 import dev.lockstep.client.internal.history.Floors;
 import dev.lockstep.client.internal.route.Routes;
+import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.client.internal.route.WaitingThreadLimit;
 import dev.lockstep.client.internal.runtime.CallTimeout;
 import dev.lockstep.client.internal.runtime.Environment;
@@ -19,9 +23,13 @@ import dev.lockstep.topology.internal.KeySlot;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.codec.RedisCodec;
 import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.protocol.AsyncCommand;
+import io.lettuce.core.protocol.CommandType;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /** A client without the things that it must close: the routes, the deadlines, and the paths that lead to them. Thread-safe. */
 public final class ClientCore {
@@ -95,5 +103,29 @@ public final class ClientCore {
         byte[] bytes = new byte[encoded.remaining()];
         encoded.duplicate().get(bytes);
         return KeySlot.of(bytes);
+    }
+
+    /**
+     * Counts this thread against {@code maxWaitingThreads}, by a call that is never sent. The future fails if the limit rejects the thread,
+     * and must be cancelled after the wait.
+     *
+     * @param shard the shard that the thread waits for; null for the owner of the slot
+     */
+    CompletableFuture<?> registerWaitingThread(int slot, @Nullable ShardRoute shard) {
+        var command = new AsyncCommand<>(OwnCommand.text(CommandType.MULTI));
+        if (deadlines.hasLimiter()) {
+            Call call = new Call(
+                    command,
+                    Request.of(command),
+                    CommandTraits.of(command),
+                    slot,
+                    policy.within(Duration.ofDays(1)),
+                    now());
+            if (shard != null) {
+                call.goesTo(shard);
+            }
+            deadlines.add(call);
+        }
+        return command;
     }
 }

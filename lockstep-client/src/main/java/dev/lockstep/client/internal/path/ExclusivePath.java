@@ -24,7 +24,6 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.ErrorReplies;
 import io.lettuce.core.RedisCommandTimeoutException;
-import io.lettuce.core.protocol.AsyncCommand;
 import io.lettuce.core.protocol.CommandType;
 import io.lettuce.core.protocol.ProtocolKeyword;
 import io.lettuce.core.protocol.RedisCommand;
@@ -133,7 +132,7 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
         long deadline = core.now() + policy.timeoutNanos();
         boolean interrupted = false;
         AtomicReference<@Nullable String> obstacle = new AtomicReference<>();
-        CompletableFuture<?> waiting = registerWaiting(core, policy, slotOfKeys.getAsInt());
+        CompletableFuture<?> waiting = core.registerWaitingThread(Math.max(0, slotOfKeys.getAsInt()), null);
         try {
             for (int misses = 0, failures = 0; ; ) {
                 interrupted |= Thread.interrupted();
@@ -184,22 +183,6 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
                 Thread.currentThread().interrupt();
             }
         }
-    }
-
-    /** Counts this thread against {@code maxWaitingThreads}, by a call that is never sent. The future fails if the limit rejects it. */
-    private static CompletableFuture<?> registerWaiting(ClientCore core, Policy policy, int slot) {
-        var command = new AsyncCommand<>(OwnCommand.text(CommandType.MULTI));
-        if (core.deadlines.hasLimiter()) {
-            Policy outlasting = policy.within(Duration.ofDays(1));
-            core.deadlines.add(new Call(
-                    command,
-                    Request.of(command),
-                    CommandTraits.of(command),
-                    Math.max(0, slot),
-                    outlasting,
-                    core.now()));
-        }
-        return command;
     }
 
     /** Has a time limit of its own, since Lettuce's limit needs the event loop, which may be blocked or gone. */

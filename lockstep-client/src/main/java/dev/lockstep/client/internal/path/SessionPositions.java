@@ -71,10 +71,7 @@ public record SessionPositions(ClientCore core, Floors floors, int slotVersion) 
                 ofUnseenShard = new Position(lineage.history(), 0);
             }
         }
-        if (complete
-                && ofUnseenShard != null
-                && core.routes.sharded()
-                && core.routes.areSlotsUnchangedSince(slotVersion)) {
+        if (complete && ofUnseenShard != null && core.routes.sharded() && core.routes.slotVersion() == slotVersion) {
             seen.put(SlotLabels.OTHERS_UNSEEN, ofUnseenShard);
         }
         return seen;
@@ -82,26 +79,37 @@ public record SessionPositions(ClientCore core, Floors floors, int slotVersion) 
 
     private void awaitFloor(ShardRoute shard, Floor floor) {
         while (!shard.history.isAbsent()) {
-            if (floor.requiresCurrentPosition()) {
-                floor.checkToken(shard.primary::now);
-            }
             Mark unknown = floor.unknown(KeyBuckets.ALL);
-            if (unknown == null) {
+            // Otherwise a forged position would pass from token to token.
+            boolean mayCheck = unknown == null && floor.hasUsedPrimary() && shard.primary.address() != null;
+            if (floor.hasUncheckedToken() && (unknown == Mark.UNKNOWN || mayCheck)) {
+                unknown = floor.checkToken(shard.primary::now);
+            } else if (unknown == null) {
                 return;
             }
-            await(shard, unknown);
+            if (unknown != null && unknown != Mark.UNKNOWN) {
+                await(shard, unknown);
+            }
         }
     }
 
     private void await(ShardRoute shard, Mark mark) {
-        Duration patience = Duration.ofNanos(core.timeout.nanos());
+        if (mark.position() != null) {
+            return;
+        }
+        Duration timeout = Duration.ofNanos(core.timeout.nanos());
+        CompletableFuture<?> waiting = core.registerWaitingThread(0, shard);
         CompletableFuture<Void> settled = new CompletableFuture<>();
         mark.whenSettled(() -> settled.complete(null));
+        waiting.whenComplete((never, rejection) -> settled.complete(null));
         shard.primary.demand();
-        core.environment.scheduler().await(settled, patience.toNanos());
+        core.environment.scheduler().await(settled, timeout.toNanos());
+        String limit =
+                waiting.isDone() ? "before maxWaitingThreads was reached" : "within " + timeout.toMillis() + " ms";
+        waiting.cancel(false);
         if (mark.position() == null && !shard.history.isAbsent()) {
             throw new StaleReadException("The session's position in shard " + shard.name()
-                    + " did not become known within " + patience.toMillis() + " ms: " + shard.trouble()
+                    + " did not become known " + limit + ": " + shard.trouble()
                     + ". Try again once there is a primary");
         }
     }

@@ -180,7 +180,7 @@ public final class PrimaryLane {
         } else {
             String full = held.add(call);
             if (full == null) {
-                shard.counters.held.increment();
+                shard.counters.held.add(call.rerouted ? 0 : 1);
             } else {
                 refuse(call, "there is no primary, and " + full);
             }

@@ -3,6 +3,7 @@ package dev.lockstep.client.internal.replica;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.Freshness;
 import dev.lockstep.client.internal.history.Lineage;
+import dev.lockstep.client.internal.history.Mark;
 import dev.lockstep.client.internal.link.Attempt;
 import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ShardContext;
@@ -157,20 +158,25 @@ final class ReplicaTraffic implements NodeLink.Traffic, Attempt.Own {
                 shard.counters.staleAnswers.increment();
                 replicas.again(call);
             } else if (shard.slotsMove && (attempt.isBare() || replicas.hidesMigratedKeys(call))) {
-                ruleOutMigration(attempt, call);
+                ruleOutMigration(attempt, call, batch.atLeast);
             } else {
                 answer(attempt, call);
             }
         }
     }
 
-    private void ruleOutMigration(Attempt attempt, Call call) {
+    private void ruleOutMigration(Attempt attempt, Call call, @Nullable Position atLeast) {
         if (!replicas.isPrimaryDown()) {
             toPrimary(call);
             return;
         }
         replicas.owner.checkSlotOwnership(call, onlyHere -> {
-            if (onlyHere && replicas.isPrimaryDown() && !replicas.owner.hasLeft(call)) {
+            // A slot may have arrived since the read was sent.
+            Mark arrival = shard.history.arrival();
+            boolean hasArrivals = arrival == null
+                    || (arrival.position() != null
+                            && isFresh(shard.history.lineageForReads(), atLeast, attempt.seen, arrival.position()));
+            if (onlyHere && hasArrivals && replicas.isPrimaryDown() && !replicas.owner.hasLeft(call)) {
                 answer(attempt, call);
             } else {
                 toPrimary(call);

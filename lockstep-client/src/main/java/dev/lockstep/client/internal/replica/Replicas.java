@@ -157,11 +157,6 @@ public final class Replicas {
         return byAddress.containsKey(node);
     }
 
-    /** As {@link #has}, but also for a node that has never answered. */
-    public boolean isListed(NodeAddress address) {
-        return nodes.stream().anyMatch(node -> node.address().equals(address));
-    }
-
     /**
      * One replica, and the offset that it has reported.
      *
@@ -306,6 +301,7 @@ public final class Replicas {
     }
 
     void reroute(Call call) {
+        call.rerouted = true;
         call.takeBack();
         if (owner.hasLeft(call)) {
             owner.passOn(call);
@@ -439,7 +435,7 @@ public final class Replicas {
     }
 
     private void fallBack(Call call) {
-        shard.counters.fallbacks.increment();
+        call.foundNoReplica = true;
         askPrimary(call);
     }
 
@@ -447,7 +443,7 @@ public final class Replicas {
         if (owner.hasLeft(call)) {
             owner.passOn(call);
         } else if (!call.isDone()) {
-            shard.counters.primaryReads.increment();
+            call.fellToPrimary = true;
             submitToPrimary(call);
         }
     }

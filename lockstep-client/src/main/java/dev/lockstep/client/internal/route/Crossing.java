@@ -26,6 +26,9 @@ final class Crossing implements CallDestination {
     /** The former owner; null if there was none. */
     final @Nullable ShardRoute from;
 
+    /** The shard to which calls of the slot have last gone, for the labels of tokens. */
+    volatile @Nullable ShardRoute owner;
+
     private final Routes routes;
 
     @GuardedBy("this")
@@ -49,6 +52,7 @@ final class Crossing implements CallDestination {
     Crossing(int slot, @Nullable ShardRoute from, Routes routes, String why) {
         this.slot = slot;
         this.from = from;
+        this.owner = from;
         this.routes = routes;
         this.why = why;
         this.returned = new HeldCalls(routes.crossingBounds);
@@ -137,7 +141,7 @@ final class Crossing implements CallDestination {
                 return;
             }
             if (next != from) {
-                next.slotArrives(from == null);
+                routes.reassign(this, next);
             }
             // Under the lock, so that no new call overtakes those that have waited.
             returned.drain(call -> pass(call, next));

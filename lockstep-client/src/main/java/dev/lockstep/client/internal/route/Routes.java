@@ -76,7 +76,7 @@ public final class Routes {
 
     private final Set<Crossing> crossings = ConcurrentHashMap.newKeySet();
     private final AtomicInteger changes = new AtomicInteger();
-    private final AtomicInteger evacuations = new AtomicInteger();
+    private final AtomicInteger slotVersion = new AtomicInteger();
     private volatile AtomicIntegerArray moves = new AtomicIntegerArray(0);
     private final AtomicInteger turn = new AtomicInteger();
 
@@ -239,14 +239,19 @@ public final class Routes {
         return slot < 0 ? 0 : moves.get(slot);
     }
 
-    /** Rises whenever slots begin to leave a shard. */
+    /** Rises before calls go to a slot's new owner, and before a shard leaves the deployment. */
     public int slotVersion() {
-        return evacuations.get();
+        return slotVersion.get();
     }
 
-    /** Whether every slot has an owner, and none has left one since that {@link #slotVersion}. */
-    public boolean areSlotsUnchangedSince(int slotVersion) {
-        return crossings.isEmpty() && evacuations.get() == slotVersion;
+    /** The crossing is about to open to another shard than the slot's former owner. */
+    void reassign(Crossing crossing, ShardRoute next) {
+        next.slotArrives(crossing.from == null);
+        if (crossing.from != null) {
+            slotVersion.incrementAndGet();
+        }
+        crossing.owner = next;
+        changes.incrementAndGet();
     }
 
     /** The shard that owns the slot; null while the slot changes its owner or has none. */
@@ -429,8 +434,6 @@ public final class Routes {
 
     /** Begins the evacuation, after the crossings have taken their slots' entries in the table. */
     private void begin(ShardRoute from, Map<Integer, Crossing> made) {
-        evacuations.incrementAndGet();
-        changes.incrementAndGet();
         made.keySet().forEach(moves::incrementAndGet); // before any of them can open
         await(barrier.begin(), new Evacuation(from, made));
     }
@@ -446,7 +449,6 @@ public final class Routes {
     /** Replaces an open crossing with its shard, so that calls go there directly. */
     void leave(Crossing crossing) {
         owners.compareAndSet(crossing.slot, crossing, crossing.opened());
-        changes.incrementAndGet();
         crossings.remove(crossing);
         ShardRoute from = crossing.from;
         if (from != null && !shards.contains(from)) {
@@ -489,7 +491,14 @@ public final class Routes {
             }
         }
         only = hasSlots() || now.isEmpty() ? only : now.get(0);
+        if (!becomesCluster && !now.containsAll(shards)) {
+            slotVersion.incrementAndGet();
+        }
+        boolean otherShards = !now.equals(shards);
         shards = List.copyOf(now);
+        if (otherShards) {
+            changes.incrementAndGet();
+        }
         for (Shard shard : topology.shards()) {
             ShardRoute route = byName.get(shard.name());
             if (route != null) {

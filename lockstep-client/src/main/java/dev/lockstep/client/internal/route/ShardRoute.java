@@ -67,7 +67,11 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     /** Whether the topology gives the shard any slot. */
     volatile boolean ownsSlots;
 
+    /** The configuration epoch up to which the history's arrival covers all slots. */
+    volatile long epoch;
+
     private final Routes routes;
+    private final SlotOwnershipCheck ownership;
     private final Replicas replicas;
 
     /** The servers that a REPLICAOF has reached. The log names each once. */
@@ -78,6 +82,7 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     ShardRoute(ShardContext context, Routes routes, Limits limits) {
         this.context = context;
         this.routes = routes;
+        this.ownership = new SlotOwnershipCheck(this, routes);
         this.history = context.history;
         this.primary = new PrimaryLane(context, this, limits);
         this.replicas =
@@ -171,6 +176,12 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
         Floor floor = call.floor(history);
         Mark mark = attempt.mark;
         Position seen = attempt.seen;
+        if (mark != null && call.fellToPrimary) {
+            context.counters.primaryReads.increment();
+            if (call.foundNoReplica) {
+                context.counters.fallbacks.increment();
+            }
+        }
         if (mark != null) {
             floor.raise(call.buckets, mark);
         } else if (seen != null) {
@@ -284,14 +295,9 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
         return replicas.has(node) || node.equals(primary.target());
     }
 
-    /** As {@link #has}, but also for a node that has never answered. */
-    boolean isMember(NodeAddress node) {
-        return node.equals(primary.target()) || replicas.isListed(node);
-    }
-
     @Override
     public void checkSlotOwnership(Call read, Consumer<Boolean> onResult) {
-        new SlotOwnershipCheck(this, onResult).start(read, routes.all());
+        ownership.submit(read.slot, onResult);
     }
 
     @Override
@@ -315,12 +321,19 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     void follow(Shard shard) {
         ownsSlots = !context.slotsMove || !shard.slots().isEmpty();
         Node node = shard.primary();
+
         history.topologyNames(node); // before the replicas change: see agreedLineage
         if (node != null) {
             primary.primaryIs(node);
             pingIfDoubted();
         } else {
             primary.sample(); // a link that only reads would not notice a demotion for a while
+        }
+        if (context.slotsMove && shard.epoch() != epoch) {
+            if (history.lineageForReads() != null) {
+                history.requireOfReplicas(primary.now()); // a slot may have left and returned between two topologies
+            }
+            epoch = shard.epoch();
         }
         if (history.lineageForReads() == null && (node == null || !node.reachable())) {
             followFurthestReplica(shard);

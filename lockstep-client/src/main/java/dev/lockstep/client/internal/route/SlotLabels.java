@@ -23,7 +23,8 @@ public record SlotLabels(int changes, Map<ShardRoute, String> texts) {
         Map<ShardRoute, Long> sums = new HashMap<>();
         shards.forEach(shard -> sums.put(shard, 0L));
         for (int slot = 0; slot < slots; slot++) {
-            if (owners.apply(slot) instanceof ShardRoute owner) {
+            Object entry = owners.apply(slot);
+            if ((entry instanceof Crossing crossing ? crossing.owner : entry) instanceof ShardRoute owner) {
                 sums.merge(owner, mixed(slot), Long::sum);
             }
         }

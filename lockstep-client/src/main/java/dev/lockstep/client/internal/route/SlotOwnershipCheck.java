@@ -1,96 +1,168 @@
 package dev.lockstep.client.internal.route;
 
-import dev.lockstep.client.internal.call.Call;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.internal.command.OwnCommand;
-import dev.lockstep.client.internal.command.Redirect;
-import dev.lockstep.client.internal.history.Mark;
 import dev.lockstep.client.internal.link.Attempt;
 import dev.lockstep.client.internal.link.NodeLink;
-import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.client.internal.runtime.Scheduler;
+import dev.lockstep.topology.internal.NodeLine;
+import io.lettuce.core.protocol.CommandType;
+import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Asks the primaries of all other shards whether they own or import the slot of a read. If none does, a key that a replica lacks has
- * not migrated. Thread-safe.
+ * Asks the primaries of all other shards whether they own or import a slot of a shard whose primary is down. If none does, a key that a
+ * replica lacks has not migrated. All reads that have asked before a round of {@code CLUSTER NODES} begins share it. Thread-safe.
  */
 final class SlotOwnershipCheck {
-    /* After ASKING, a primary redirects a command only if it neither owns nor imports the slot. The command is the read itself, which
-     * needs no further permission, and costs a server far less than CLUSTER NODES. */
 
     private static final long LINK_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
+    /** The number and the size of the replies grow with the cluster. */
+    private static final long PAUSE_PER_SHARD_NANOS = TimeUnit.MILLISECONDS.toNanos(3);
+
+    private record Waiter(int slot, Consumer<Boolean> onResult) {}
+
     private final ShardRoute home;
-    private final Consumer<Boolean> onResult;
-    private final Map<ShardRoute, NodeLink> links = new LinkedHashMap<>();
+    private final Routes routes;
+    private final Scheduler scheduler;
 
-    /** Zero or less once there is a result. */
-    private final AtomicInteger outstanding = new AtomicInteger();
+    @GuardedBy("this")
+    private List<Waiter> waiters = new ArrayList<>();
 
-    /** @param onResult learns, once, whether the slot is only at {@code home}. False if a primary could not be asked */
-    SlotOwnershipCheck(ShardRoute home, Consumer<Boolean> onResult) {
+    /** From the start of a round until the end of the pause after it. */
+    @GuardedBy("this")
+    private boolean busy;
+
+    SlotOwnershipCheck(ShardRoute home, Routes routes) {
         this.home = home;
-        this.onResult = onResult;
+        this.routes = routes;
+        this.scheduler = routes.environment.scheduler();
     }
 
-    void start(Call read, List<ShardRoute> shards) {
-        for (ShardRoute shard : shards) {
-            if (shard != home) {
-                NodeLink link = shard.primary.steady();
-                if (link == null) {
-                    onResult.accept(false);
+    /** @param onResult learns whether all keys of the slot are in this shard. False if a primary could not be asked */
+    synchronized void submit(int slot, Consumer<Boolean> onResult) {
+        waiters.add(new Waiter(slot, onResult));
+        if (!busy) {
+            busy = true;
+            scheduler.later(0, this::startRound);
+        }
+    }
+
+    private void startRound() {
+        List<Waiter> batch;
+        synchronized (this) {
+            batch = waiters;
+            waiters = new ArrayList<>();
+            busy = !batch.isEmpty();
+        }
+        if (!batch.isEmpty()) {
+            new Round(batch).start();
+        }
+    }
+
+    /**
+     * The slots that may have keys in another shard, by one primary's {@code CLUSTER NODES}; null if that may be any slot.
+     *
+     * @param knownEpoch the shard's configuration epoch. It is higher by now if a slot has left the shard and returned unnoticed
+     */
+    static @Nullable BitSet doubtfulSlots(@Nullable String clusterNodes, long knownEpoch, int knownPrimaries) {
+        List<NodeLine> lines;
+        try {
+            lines = clusterNodes == null ? List.of() : NodeLine.parseAll(clusterNodes);
+        } catch (IllegalArgumentException e) {
+            return null; // the topology reports such a reply
+        }
+        List<NodeLine> primaries = lines.stream()
+                .filter(line -> line.isPrimary()
+                        && !(line.ranges().isEmpty() && line.flags().contains("fail")))
+                .toList();
+        if (primaries.size() > knownPrimaries || primaries.stream().noneMatch(NodeLine::isMyself)) {
+            return null;
+        }
+        BitSet doubtful = new BitSet();
+        for (NodeLine line : primaries) {
+            line.importing().keySet().forEach(doubtful::set);
+            if (line.isMyself() || line.epoch() != knownEpoch) {
+                doubtful.or(line.slots());
+            }
+        }
+        return doubtful;
+    }
+
+    private final class Round implements Attempt.Own {
+
+        private final List<Waiter> batch;
+        private final List<ShardRoute> shards = routes.all();
+        private final Map<ShardRoute, NodeLink> links = new LinkedHashMap<>();
+        private final BitSet doubtful = new BitSet();
+
+        /** The replies that are still to come, and one for {@link #start}. Zero once the round has ended. */
+        @GuardedBy("this")
+        private int outstanding = shards.size();
+
+        Round(List<Waiter> batch) {
+            this.batch = batch;
+        }
+
+        void start() {
+            for (ShardRoute shard : shards) {
+                NodeLink link = shard == home ? null : shard.primary.steady();
+                if (link != null) {
+                    links.put(shard, link);
+                }
+            }
+            boolean sent = shards.contains(home)
+                    && links.size() == shards.size() - 1
+                    && links.values().stream()
+                            .allMatch(link -> link.send(OwnCommand.text(CommandType.CLUSTER, "NODES"), this));
+            add(sent ? new BitSet() : null);
+            scheduler.later(LINK_POLL_NANOS, this::pollLinks);
+        }
+
+        @Override
+        public void answered(Attempt reply) {
+            add(doubtfulSlots((String) reply.getOutput().get(), home.epoch, shards.size()));
+        }
+
+        /** The reads must not wait here for another shard's failover. */
+        private void pollLinks() {
+            if (links.entrySet().stream().anyMatch(each -> each.getKey().primary.steady() != each.getValue())) {
+                add(null);
+            } else if (isOpen()) {
+                scheduler.later(LINK_POLL_NANOS, this::pollLinks);
+            }
+        }
+
+        private synchronized boolean isOpen() {
+            return outstanding > 0;
+        }
+
+        /** @param slots null for all */
+        private void add(@Nullable BitSet slots) {
+            synchronized (this) {
+                if (outstanding == 0) {
                     return;
                 }
-                links.put(shard, link);
+                if (slots != null) {
+                    doubtful.or(slots);
+                }
+                outstanding = slots == null ? 0 : outstanding - 1;
+                if (outstanding > 0) {
+                    return;
+                }
             }
-        }
-        outstanding.set(2 * links.size() + 1);
-        links.forEach((shard, link) -> {
-            boolean sent = link.sendAsking(
-                    OwnCommand.copyOf(read.command.getType(), read.request),
-                    asking -> count(asking.error() == null),
-                    reply -> replied(shard, reply));
-            if (!sent) {
-                count(false);
-            }
-        });
-        pollLinks();
-        count(true); // for a cluster of one shard
-    }
-
-    private void replied(ShardRoute shard, Attempt reply) {
-        Redirect redirect = home.context.redirect(reply.error(), reply.link.address);
-        NodeAddress owner = redirect != null && redirect.kind() == Redirect.Kind.MOVED ? redirect.node() : null;
-        Mark mark = reply.mark;
-        if (owner == null || mark == null || !home.isMember(owner)) {
-            count(false);
-        } else {
-            // A demoted node redirects too. The next INFO shows its role.
-            mark.whenSettled(() -> count(mark.position() != null && shard.primary.steady() == reply.link));
-        }
-    }
-
-    /** The read must not wait for another shard's failover. */
-    private void pollLinks() {
-        home.context.scheduler.later(LINK_POLL_NANOS, () -> {
-            if (outstanding.get() <= 0) {
-                return;
-            }
-            if (links.entrySet().stream().allMatch(each -> each.getKey().primary.steady() == each.getValue())) {
-                pollLinks();
-            } else {
-                count(false);
-            }
-        });
-    }
-
-    private void count(boolean passed) {
-        if (passed ? outstanding.decrementAndGet() == 0 : outstanding.getAndSet(0) > 0) {
-            onResult.accept(passed);
+            long pauseNanos = Math.max(
+                    PAUSE_PER_SHARD_NANOS * shards.size(),
+                    routes.environment.topology().questionPause());
+            scheduler.later(pauseNanos, SlotOwnershipCheck.this::startRound);
+            batch.forEach(waiter -> waiter.onResult.accept(slots != null && !doubtful.get(waiter.slot)));
         }
     }
 }

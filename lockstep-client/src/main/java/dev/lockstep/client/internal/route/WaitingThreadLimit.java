@@ -4,7 +4,6 @@ import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.CallDestination;
 import dev.lockstep.client.internal.call.Deadlines;
 import dev.lockstep.topology.NodeAddress;
-import io.netty.util.concurrent.FastThreadLocalThread;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -16,7 +15,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
-import reactor.core.scheduler.NonBlocking;
 
 /**
  * Enforces {@code maxWaitingThreads}: of the threads that wait for an unavailable shard, the first keep their calls, and the calls of the
@@ -67,7 +65,7 @@ public final class WaitingThreadLimit implements Deadlines.Limiter {
         IdentityHashMap<Call, Long> previous = stalledSince;
         stalledSince = new IdentityHashMap<>();
         for (Call call : open) {
-            Group group = call.isDone() || isEventLoop(call.caller) ? null : groupOf(call, now);
+            Group group = call.isDone() || call.isFromEventLoop() ? null : groupOf(call, now);
             if (group != null) {
                 groups.computeIfAbsent(group, absent -> new ArrayList<>()).add(call);
                 stalledSince.put(call, previous.getOrDefault(call, now));
@@ -88,10 +86,6 @@ public final class WaitingThreadLimit implements Deadlines.Limiter {
         }
         routes.environment.events().counters().rejected.add(rejected);
         return rejected > 0;
-    }
-
-    private static boolean isEventLoop(Thread thread) {
-        return thread instanceof FastThreadLocalThread || thread instanceof NonBlocking;
     }
 
     private boolean isPastGrace(Call call, long now) {
