@@ -24,7 +24,7 @@ record ClientReports(
         boolean basicCallsOnly)
         implements Serializable {
 
-    /** Of a client that reports nothing. */
+    /** Of a client that reports nothing, but is judged on every feature. */
     static final ClientReports NONE = new ClientReports(List.of(), Map.of(), List.of(), false, Map.of());
 
     record Emptied(long at, int shard) implements Serializable {}
