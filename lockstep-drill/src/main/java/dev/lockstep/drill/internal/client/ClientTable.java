@@ -78,7 +78,7 @@ public final class ClientTable {
         table.count("failed calls", client -> client.figures().callsFailed());
         table.figure("median read / write", client -> medians(client.figures()));
         ClientResult control = result.clients().get(1);
-        return table.text() + "\nWhile replicas lagged, Lockstep always read what it had just written,\nbut "
+        return table.text() + "\nWith lagging replicas and a failover, Lockstep always read what it had written,\nbut "
                 + control.name() + " got an older value "
                 + Words.count(count(control, Anomaly.OWN_WRITE_NOT_READ), "time") + ".\n";
     }
