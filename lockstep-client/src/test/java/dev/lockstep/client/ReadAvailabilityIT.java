@@ -77,6 +77,10 @@ class ReadAvailabilityIT {
         try (LocalDeployment redis = LocalRedis.sentinel().downAfter(NEVER).start();
                 Lockstep cache = Lockstep.connect(redis.uri())) {
             replicate(cache.session(), "price", "1");
+            SessionToken unknown = SessionToken.parse("1~mymaster~" + "a".repeat(40) + "~100");
+            assertThat(cache.newSession(unknown).replica().sync().get("price")).isEqualTo("1");
+            replicate(cache.session(), "price", "1");
+            long primaryReads = cache.stats().primaryReads();
             if (frozen) {
                 redis.primary().pause();
             } else {
@@ -106,7 +110,8 @@ class ReadAvailabilityIT {
                 return onEventLoop.get("price");
             });
             assertThat(besideScript.subscribeOn(Schedulers.parallel()).block()).isEqualTo("1");
-            assertThat(cache.stats().primaryReads()).isZero();
+            assertThat(cache.stats().primaryReads()).isEqualTo(primaryReads);
+            assertThat(cache.newSession(unknown).session().sync().get("price")).isEqualTo("1");
         }
     }
 
@@ -155,6 +160,15 @@ class ReadAvailabilityIT {
             cache.session().sync().eval("return redis.call('incr', 'price')", ScriptOutputType.INTEGER, "declared");
 
             assertThat(cache.session().sync().get("price")).isEqualTo("2");
+
+            LocalServer primary = redis.primary();
+            long infos = primary.calls("info");
+            for (int i = 0; i < 2000; i++) {
+                cache.session().sync().eval("return 1", ScriptOutputType.INTEGER);
+            }
+            assertThat(primary.calls("info") - infos)
+                    .as("each reply comes with its position")
+                    .isGreaterThanOrEqualTo(2000);
         }
     }
 
@@ -206,6 +220,8 @@ class ReadAvailabilityIT {
                 for (View<String, String> view : views(late)) {
                     assertThat(view.sync().get("price")).isEqualTo("1");
                     assertThat(view.sync().get("{price}absent")).isNull();
+                    assertThat(view.sync().pfcount("{price}absent")).isZero();
+                    assertThat(view.sync().dbsize()).isOne();
                 }
                 assertWaits(late.newSession(ahead).session(), "price");
                 assertThat(late.stats().rollbacks()).isZero();

@@ -73,6 +73,14 @@ final class IgnoredSettings {
         Duration ofProperty =
                 Binder.get(environment).bind(timeout, Duration.class).orElse(RedisURI.DEFAULT_TIMEOUT_DURATION);
         Duration command = client.getCommandTimeout();
+        if (!command.isZero() && command.compareTo(own.timeout()) < 0 && properties.maxWaitingThreads() == null) {
+            log.warn(
+                    "During a failover, calls wait for {} instead of the {} ms that Spring is set to, and may take all threads of a web server."
+                            + " Set lockstep.max-waiting-threads=50, or lockstep.timeout={}ms",
+                    callTimeout,
+                    command.toMillis(),
+                    command.toMillis());
+        }
         if (!command.equals(ofProperty) && !command.isZero() && command.compareTo(own.timeout()) < 0) {
             options.add("commandTimeout");
         }

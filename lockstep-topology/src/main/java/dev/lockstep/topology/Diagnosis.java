@@ -171,7 +171,7 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
     /**
      * What to do about a primary that does not answer where a sentinel says that it is.
      *
-     * @param well whether that sentinel itself reaches it there
+     * @param well whether that sentinel counts it as up
      */
     static String elsewhere(NodeAddress primary, NodeAddress sentinel, boolean well) {
         String cure =
@@ -184,6 +184,6 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
         return !well
                 ? LATER
                 : LATER + ". If not: the sentinel " + sentinel
-                        + " names this address and reaches the primary there, so " + cure + " to the URI";
+                        + " names this address and has not flagged the primary as down, so " + cure + " to the URI";
     }
 }

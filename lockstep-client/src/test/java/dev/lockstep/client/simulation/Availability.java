@@ -28,6 +28,9 @@ final class Availability {
 
     private final Set<Socket> greeted = new HashSet<>();
 
+    /** These report no position for calls, even after their server is promoted. */
+    private final Set<Socket> toReplicas = new HashSet<>();
+
     /** Those that a primary has reported to the client, or that a whole shard was in when the client started. */
     private final Set<String> knownHistories = new HashSet<>();
 
@@ -46,6 +49,12 @@ final class Availability {
     }
 
     void replied(Socket socket, Socket.Request request) {
+        if (request.epoch < 0) {
+            toReplicas.add(socket);
+        }
+        if (toReplicas.contains(socket) && !Commands.hasKeys(request.words)) {
+            return;
+        }
         if (request.epoch < 0 || socket.tracks || socket.readsReplica) {
             return;
         }
@@ -53,10 +62,12 @@ final class Availability {
         if (Commands.hasKeys(request.words)) {
             boolean isRepair = request.words.get(0).equals("UNLINK");
             unpositioned.add(new Reply(isRepair ? null : socket, shard, isRepair ? null : request.words, world.now()));
+        } else if (request.words.contains("KILL")) {
+            greeted.remove(socket); // the greeting is repeated after a fence
         } else if (request.words.equals(List.of("INFO", "replication"))) {
             if (greeted.add(socket)) {
                 unpositioned.add(new Reply(socket, shard, null, world.now()));
-            } else {
+            } else if (request.ranOn == servers.primaries[shard]) {
                 knownHistories.add(request.history);
                 unpositioned.removeIf(
                         reply -> reply.shard == shard && (reply.socket == socket || reply.at < request.sentAt));

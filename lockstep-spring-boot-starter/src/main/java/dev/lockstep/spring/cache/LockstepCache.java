@@ -325,8 +325,10 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
             Duration life = Expiries.of(this, key, value);
             if (Arrays.equals(LAST_MISS.get(), name)) {
                 LAST_MISS.remove();
-                noteIfWithoutPrimary(name);
-                outages.fill(scope(), name, () -> store(name, bytes, life));
+                if (!outages.isOnReplica(name, bytes)) {
+                    noteIfWithoutPrimary(name);
+                    outages.fill(scope(), name, () -> store(name, bytes, life));
+                }
             } else {
                 outages.write(scope(), name, () -> store(name, bytes, life));
             }

@@ -11,7 +11,9 @@ import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.KeySlot;
 import io.lettuce.core.RedisCommandTimeoutException;
+import io.lettuce.core.RedisException;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -42,6 +44,7 @@ final class Outages implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(Outages.class);
     private static final long RETRY_MILLIS = 100;
+    private static final Duration COMPARISON_TIMEOUT = Duration.ofMillis(250);
 
     /** Stands for all shards. */
     private static final String ALL = "";
@@ -81,12 +84,15 @@ final class Outages implements AutoCloseable {
         if (byShard.values().stream().anyMatch(any -> any.hasNoted(key)) || !outage.allowsRead()) {
             return false;
         }
+        return !outage.hasFailedCall() || (factory.readsFromReplicas() && hasReplica(key));
+    }
+
+    private boolean hasReplica(byte[] key) {
         Shard shard = ownerOf(key);
         // The topology is empty in a pod that has not had a primary yet.
-        boolean hasReplica = factory.lockstep().topology().version() == 0
+        return factory.lockstep().topology().version() == 0
                 ? factory.lockstep().stats().replicaReads() > 0
                 : shard != null && shard.replicas().stream().anyMatch(Node::reachable);
-        return !outage.hasFailedCall() || (factory.readsFromReplicas() && hasReplica);
     }
 
     /** Whether a miss of this key must be reported to {@link #missedWithoutPrimary}. */
@@ -98,6 +104,28 @@ final class Outages implements AutoCloseable {
         Node primary = shard.primary();
         return (primary == null || !primary.reachable() || factory.lockstep().isolation() != null)
                 && factory.lockstep().trouble() != null;
+    }
+
+    /** Whether a value that was loaded during an outage need not be stored. Noting its key would make all callers load it. */
+    boolean isOnReplica(byte[] key, byte[] value) {
+        Outage outage = outageOf(key);
+        if (outage == null || outage.hasNoted(key) || !hasReplica(key)) {
+            return false;
+        }
+        try {
+            return Arrays.equals(
+                    value,
+                    succeeded(
+                            key,
+                            factory.lockstep()
+                                    .session()
+                                    .within(COMPARISON_TIMEOUT)
+                                    .bytes()
+                                    .sync()
+                                    .get(key)));
+        } catch (RedisException e) {
+            return false;
+        }
     }
 
     void missedWithoutPrimary(CacheScope scope, byte[] key) {

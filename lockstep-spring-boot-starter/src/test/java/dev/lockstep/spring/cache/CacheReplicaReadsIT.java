@@ -8,6 +8,7 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import io.lettuce.core.ScriptOutputType;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -106,5 +107,33 @@ class CacheReplicaReadsIT {
             assertThat(cache.get("pear", String.class)).isEqualTo("2");
             assertThat(cache.get("plum", String.class)).isEqualTo("1");
         });
+    }
+
+    @Test
+    void aReadThatOnlyOneCallerMustWaitForLeavesTheOthersTheirHits() {
+        try (LocalDeployment redis =
+                LocalRedis.sentinel().replicas(1).downAfter(Duration.ofHours(1)).start()) {
+            CachesIT.shop(redis, "lockstep.view=session", "lockstep.timeout=5s", "lockstep.durability.replicas=1")
+                    .run(application -> {
+                        Lockstep lockstep = application.getBean(Lockstep.class);
+                        Cache cache = application.getBean(CacheManager.class).getCache("prices");
+                        cache.put("pear", "1");
+                        redis.primary().kill();
+                        await().atMost(BOUND).until(() -> lockstep.trouble() != null);
+                        var script = lockstep.session()
+                                .within(Duration.ofSeconds(4))
+                                .async()
+                                .eval("return 1", ScriptOutputType.INTEGER);
+
+                        assertThat(cache.get("pear")).isNull();
+                        cache.evict("plum"); // keeps the outage open
+                        await().atMost(BOUND).until(script::isDone);
+                        cache.put("pear", "1");
+
+                        assertThat(cache.get("pear", String.class)).isEqualTo("1");
+                        cache.put("pear", "2");
+                        assertThat(cache.get("pear")).isNull();
+                    });
+        }
     }
 }

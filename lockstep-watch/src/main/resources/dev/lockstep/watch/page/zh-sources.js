@@ -81,8 +81,8 @@ let the sentinels monitor the primary by an address that clients reach, or add a
     请让哨兵用客户端能访问的地址监控主节点，或者加上 addressTranslation
 The sentinel {} names this address, and it cannot be reached from here, since {} is always the machine itself: {}={}={} to the URI
     哨兵 {1} 给出的是这个地址，但从这里访问不到，因为 {2} 总是指向本机：{3}={4}={5}（写在 URI 中）
-If not: the sentinel {} names this address and reaches the primary there, so {} to the URI
-    如果不是：哨兵 {1} 给出的是这个地址，而且它能连上那里的主节点，所以{2}（写在 URI 中）
+If not: the sentinel {} names this address and has not flagged the primary as down, so {} to the URI
+    如果不是：哨兵 {1} 给出的是这个地址，而且它没有把主节点标记为下线，所以{2}（写在 URI 中）
 SENTINEL RESET makes a sentinel forget them; it needs some seconds to find the living servers again, so reset one sentinel after the other, 30 s apart
     SENTINEL RESET 可以让哨兵忘记它们；哨兵需要几秒才能重新发现存活的服务器，所以请逐个重置，间隔 30 秒
 only {}

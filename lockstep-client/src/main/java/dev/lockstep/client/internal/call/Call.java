@@ -330,6 +330,11 @@ public final class Call {
                 + " Write with Durability.none(), or use an endpoint whose INFO replication has them");
     }
 
+    /** Whether replicas can answer none of the session's reads until the position of this call's reply is known. */
+    public boolean raisesAllFloors() {
+        return buckets.isAll() && policy.floors().wantsPositions();
+    }
+
     /** Whether a promise needs to know soon how far the primary was when it executed the call. */
     public boolean needsPosition() {
         return policy.floors().wantsPositions()

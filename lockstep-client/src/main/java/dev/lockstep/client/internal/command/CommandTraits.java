@@ -184,6 +184,19 @@ public record CommandTraits(
                 : WRITE;
     }
 
+    /** Whether the command is a read for the primary that a replica can answer too. Not so a scan, whose cursor fits one process. */
+    public boolean hasReplicaFallback(ProtocolKeyword type) {
+        if (access != Access.PRIMARY_READ) {
+            return access == Access.MAYBE_BLOCKING_READ;
+        }
+        return switch (CommandNames.of(type)) {
+            case "PING", "ECHO", "INFO", "ROLE", "COMMAND", "LASTSAVE", "PUBSUB", "SLOWLOG", "LATENCY", "LOLWUT" ->
+                false; // about the server
+            case "OBJECT", "MEMORY", "TOUCH" -> false;
+            default -> true;
+        };
+    }
+
     public boolean isKnown() {
         return access != Access.UNKNOWN;
     }

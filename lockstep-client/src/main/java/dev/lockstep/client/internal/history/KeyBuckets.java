@@ -50,7 +50,7 @@ public final class KeyBuckets {
         return ((keyHash * 0x9E3779B9) >>> 16) & (COUNT - 1);
     }
 
-    boolean isAll() {
+    public boolean isAll() {
         return indexes.length == 1 && indexes[0] == COUNT;
     }
 }

@@ -20,6 +20,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ShardHistory {
 
+    public final UnknownHistories unknownHistories = new UnknownHistories();
+
     private final String name;
     private final HistoryGraph graph;
     private final Samples samples = new Samples();

@@ -50,7 +50,7 @@ public final class Batch {
             requests.add(request);
             accepted.add(call);
             mayOvertake |= !traits.isKnown() || traits.blocks(request) || (readsReplicas && !traits.isRead());
-            readsReplicas |= path.isForReplicas(traits);
+            readsReplicas |= path.policy().readsReplicas() && traits.isRead();
         } catch (RefusedException e) {
             call.completeExceptionally(e);
         }

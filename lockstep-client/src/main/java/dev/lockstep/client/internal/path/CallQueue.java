@@ -154,7 +154,7 @@ final class CallQueue {
             turn.runs = true;
             running++;
             busy = true;
-            if (lane == Lane.PRIMARY && turn.isForReplicas()) {
+            if (lane == Lane.PRIMARY && turn.traits.join().isRead()) {
                 turn.path = turn.path.with(turn.path.policy().reading(Freshness.PRIMARY));
             }
         }

@@ -153,7 +153,14 @@ public record SessionPositions(ClientCore core, Floors floors, int slotVersion) 
         boolean isUnknown = verified != null && verified.fate(position) == Fate.UNKNOWN;
         floor.raise(KeyBuckets.ALL, position);
         floor.rebase();
-        if (!shard.history.samples().reach(position, verified)) {
+        if (isUnknown && shard.primary.address() != null) {
+            shard.history.unknownHistories.add(position, core.now());
+        }
+        Position substitute =
+                isUnknown ? shard.history.unknownHistories.substituteFor(position, shard.history.samples()) : null;
+        if (substitute != null) {
+            floor.raise(KeyBuckets.ALL, substitute);
+        } else if (!shard.history.samples().reach(position, verified)) {
             floor.deferTokenCheck(isUnknown, core.now());
         }
     }

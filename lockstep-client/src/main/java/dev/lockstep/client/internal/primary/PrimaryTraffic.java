@@ -32,6 +32,7 @@ final class PrimaryTraffic implements NodeLink.Traffic, Attempt.Own {
      *
      *   - after 1 ms and 32 commands, so that a crash hides at most a millisecond of a busy session;
      *   - after 4 ms, however few the commands;
+     *   - always with a script, if sessions may read from replicas: a crash before its position is known would stop all their reads;
      *   - always while sessions read from replicas, since they need the positions at once.
      *
      * If no further batch comes, the INFO follows alone within 5 ms. A timer of 1 ms would cost a single caller a tenth of its speed.
@@ -196,6 +197,7 @@ final class PrimaryTraffic implements NodeLink.Traffic, Attempt.Own {
             }
             forced |= greeting != null
                     && (call.isDurable()
+                            || call.raisesAllFloors()
                             || (call.command instanceof Witnessed<?, ?, ?> command
                                     && histories.needsReport(command, now)));
             if (call.asking) {

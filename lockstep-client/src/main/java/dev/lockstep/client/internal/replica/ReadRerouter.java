@@ -5,6 +5,7 @@ import dev.lockstep.client.internal.link.Attempt;
 import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.primary.PrimaryLane;
 import dev.lockstep.client.internal.runtime.Scheduler;
+import io.lettuce.core.protocol.CommandType;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -36,7 +37,11 @@ final class ReadRerouter {
     }
 
     private boolean mayAbandon(Call call, long now) {
-        return !call.abandonedOnPrimary && isCandidate(call) && isAnswerableNow(call, now);
+        // A KEYS may itself be what stalls the primary, and would then stall a replica too.
+        return !call.abandonedOnPrimary
+                && call.command.getType() != CommandType.KEYS
+                && isCandidate(call)
+                && isAnswerableNow(call, now);
     }
 
     /** Watches the held reads until none is left. */

@@ -157,7 +157,7 @@ final class ReplicaTraffic implements NodeLink.Traffic, Attempt.Own {
             if (!fresh) {
                 shard.counters.staleAnswers.increment();
                 replicas.again(call);
-            } else if (shard.slotsMove && (attempt.isBare() || replicas.hidesMigratedKeys(call))) {
+            } else if (call.slot >= 0 && (attempt.isBare() || replicas.hidesMigratedKeys(call))) {
                 ruleOutMigration(attempt, call, batch.atLeast);
             } else {
                 answer(attempt, call);

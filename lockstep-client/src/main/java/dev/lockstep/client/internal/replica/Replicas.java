@@ -194,15 +194,24 @@ public final class Replicas {
 
     /** Whether the call is a read that its view allows a replica to answer. */
     public boolean accepts(Call call) {
-        return call.policy.readsReplicas()
-                && call.traits.access() == CommandTraits.Access.READ
-                && !shard.history.isAbsent()
-                && (!shard.slotsMove || call.slot >= 0);
+        if (!call.policy.readsReplicas() || shard.history.isAbsent()) {
+            return false;
+        }
+        if (call.traits.access() == CommandTraits.Access.READ) {
+            return !shard.slotsMove || call.slot >= 0;
+        }
+
+        return call.traits.hasReplicaFallback(call.command.getType());
     }
 
     /** If a slot can move, a replica's reply about several keys does not show whether one of them has left. MGET is the exception. */
     boolean hidesMigratedKeys(Call call) {
         return shard.slotsMove && !call.traits.singleKey() && call.command.getType() != CommandType.MGET;
+    }
+
+    /** Whether a replica may answer the read only while the primary is down, which it is not. */
+    private boolean isForPrimary(Call call) {
+        return (call.traits.access() != CommandTraits.Access.READ || hidesMigratedKeys(call)) && !isPrimaryDown();
     }
 
     /** Whether neither the lane nor the topology's probes reach the primary. */
@@ -218,8 +227,8 @@ public final class Replicas {
             // If the primary dies before it has reported a reply's position, no replica may serve that key.
             primary.demand();
             askPrimary(call);
-        } else if (hidesMigratedKeys(call) && !isPrimaryDown()) {
-            askPrimary(call);
+        } else if (isForPrimary(call)) {
+            submitToPrimary(call);
         } else if (freshness.level() == Freshness.Level.ANY) {
             askAny(call);
         } else if (freshness.level() == Freshness.Level.BOUNDED) {
@@ -277,7 +286,7 @@ public final class Replicas {
 
     /** Whether a replica is known to be fresh enough for the read. Probes those that are not. */
     boolean hasFreshReplica(Call call) {
-        if (call.followsPendingWrite()) {
+        if (call.followsPendingWrite() || isForPrimary(call)) {
             return false;
         }
         if (call.policy.freshness().level() == Freshness.Level.ANY) {
