@@ -55,13 +55,11 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
 
     private static final long REPEATED_WITHIN = Duration.ofSeconds(1).toNanos();
 
-    /** Spring does not say whether a put stores a loaded value. A miss from a replica does not show that the primary can take it. */
-    private static final ThreadLocal<byte @Nullable []> LAST_MISS = new ThreadLocal<>();
-
     private final Common common;
     private final Outages outages;
     private final @Nullable NearValues near;
     private final BooleanSupplier hasDatabaseCache;
+    private final RecentMisses misses = new RecentMisses();
     private final PendingChanges pending = new PendingChanges();
 
     /**
@@ -105,20 +103,22 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
     @Override
     protected @Nullable Object lookup(Object key) {
         byte[] name = nameOf(key);
+        Object found = find(key, name);
+        if (found == null) {
+            misses.add(name);
+            noteIfWithoutPrimary(name);
+        }
+        return found;
+    }
+
+    private @Nullable Object find(Object key, byte[] name) {
         PendingChanges.Change change = pending.find(name);
         if (change != null) {
             return counted(change.value());
         }
         Session session = near == null ? null : common.factory().session();
         Tracked<NearValue> there = near == null ? null : near.find(name, session);
-        Object found = there != null ? counted(there.value()) : outages.read(name, () -> ask(key, name, session));
-        if (found == null) {
-            noteIfWithoutPrimary(name);
-            if (common.factory().readsFromReplicas()) {
-                LAST_MISS.set(name);
-            }
-        }
-        return found;
+        return there != null ? counted(there.value()) : outages.read(name, () -> ask(key, name, session));
     }
 
     private void noteIfWithoutPrimary(byte[] missed) {
@@ -159,6 +159,18 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
     @Override
     public CompletableFuture<ValueWrapper> retrieve(Object key) {
         byte[] name = nameOf(key);
+        CacheScope scopeInOutage = outages.lacksPrimary(name) ? scope() : null;
+        return findLater(key, name).whenComplete((found, failure) -> {
+            if (found == null && failure == null) {
+                misses.add(name);
+                if (scopeInOutage != null) {
+                    outages.missedWithoutPrimary(scopeInOutage, name);
+                }
+            }
+        });
+    }
+
+    private CompletableFuture<ValueWrapper> findLater(Object key, byte[] name) {
         PendingChanges.Change change = pending.find(name);
         if (change != null) {
             return outages.readLater(name, CompletableFuture.completedFuture(toValueWrapper(counted(change.value()))));
@@ -171,17 +183,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
         if (outages.bypasses(name)) {
             return CompletableFuture.completedFuture(null);
         }
-        CompletableFuture<@Nullable ValueWrapper> read = askLater(key, name, session);
-        if (outages.lacksPrimary(name)) {
-            CacheScope scope = scope();
-            read = read.thenApply(found -> {
-                if (found == null) {
-                    outages.missedWithoutPrimary(scope, name);
-                }
-                return found;
-            });
-        }
-        return outages.readLater(name, read);
+        return outages.readLater(name, askLater(key, name, session));
     }
 
     private CompletableFuture<@Nullable ValueWrapper> askLater(Object key, byte[] name, @Nullable Session session) {
@@ -217,7 +219,8 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
             T value = loadCacheValue(key, loader);
             byte[] bytes = bytesOf(value);
             Duration life = Expiries.ofSynchronizedLoad(this, key, value);
-            if (!turn.isOvertaken()) {
+            misses.take(name, false);
+            if (!turn.isOvertaken() && !outages.notedFill(scope, name, bytes)) {
                 outages.fill(scope, name, () -> {
                     store(name, bytes, life);
                     if (turn.isOvertaken()) {
@@ -275,7 +278,10 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
                         return CompletableFuture.completedFuture(value);
                     }
                     CacheScope scope = scope();
-                    return (turn.isOvertaken() ? DONE : writeLater(key, name, preProcessCacheValue(value), bytes))
+                    misses.take(name, false);
+                    return (turn.isOvertaken() || skipsFill(name, bytes)
+                                    ? DONE
+                                    : writeLater(key, name, preProcessCacheValue(value), bytes))
                             .thenCompose(done -> turn.isOvertaken()
                                     ? outages.writeLater(scope, name, () -> removeLater(name))
                                     : DONE)
@@ -321,14 +327,16 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
         byte[] name = nameOf(key);
         byte[] bytes = bytesOf(value);
         supersede(name);
+        boolean loaded = misses.take(name, outages.isAway(name));
+        if (loaded && skipsFill(name, bytes)) {
+            forget(name);
+            return;
+        }
         if (BlockingThreads.here()) {
             Duration life = Expiries.of(this, key, value);
-            if (Arrays.equals(LAST_MISS.get(), name)) {
-                LAST_MISS.remove();
-                if (!outages.isOnReplica(name, bytes)) {
-                    noteIfWithoutPrimary(name);
-                    outages.fill(scope(), name, () -> store(name, bytes, life));
-                }
+            if (loaded
+                    && common.factory().readsFromReplicas()) { // a replica's miss does not show that there is a primary
+                outages.fill(scope(), name, () -> store(name, bytes, life));
             } else {
                 outages.write(scope(), name, () -> store(name, bytes, life));
             }
@@ -336,6 +344,15 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
             addPending(name, new NearValue(bytes), writeLater(key, name, value, bytes));
         }
         forget(name);
+    }
+
+    /** A loaded value must not wait for a failover, after which it could replace what other pods have evicted meanwhile. */
+    private boolean skipsFill(byte[] name, byte[] bytes) {
+        if (common.factory().readsFromReplicas() && BlockingThreads.here() && outages.isOnReplica(name, bytes)) {
+            return true;
+        }
+        noteIfWithoutPrimary(name);
+        return outages.isAway(name) && outages.notedFill(scope(), name, bytes);
     }
 
     private void supersede(byte[] name) {

@@ -272,11 +272,21 @@ final class Outages implements AutoCloseable {
 
     /** Whether the key will be removed, in place of a change. */
     private boolean noted(CacheScope scope, byte[] key) {
+        Outage outage = deferring(key);
+        return outage != null && outage.note(scope, key);
+    }
+
+    /** As {@link #noted}, for a loaded value. The key stays if Redis turns out to have that value. */
+    boolean notedFill(CacheScope scope, byte[] key, byte[] value) {
+        Outage outage = deferring(key);
+        return outage != null && outage.noteUnlessEqual(scope, key, value);
+    }
+
+    private @Nullable Outage deferring(byte[] key) {
         Outage outage = outageOf(key);
-        return outage != null
-                && !outage.takesWrites()
-                && (outage.hasFailedCall() || outage.hasNoted(key))
-                && outage.note(scope, key);
+        return outage != null && !outage.takesWrites() && (outage.hasFailedCall() || outage.hasNoted(key))
+                ? outage
+                : null;
     }
 
     /** Empties a scope now, or as soon as all shards can be reached. */

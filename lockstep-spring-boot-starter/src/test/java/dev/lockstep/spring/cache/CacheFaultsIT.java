@@ -157,4 +157,29 @@ class CacheFaultsIT {
                     });
         }
     }
+
+    @Test
+    void anEntryThatWasOnlyReadWhileRedisWasAwayStaysIfItIsRight() {
+        try (LocalDeployment server = LocalRedis.standalone().start()) {
+            CachesIT.shop(server, "lockstep.caching.timeout=1s").run(application -> {
+                Products products = application.getBean(Products.class);
+                for (String fruit : new String[] {"apple", "pear", "plum", "fig"}) {
+                    products.change(fruit, "1.00");
+                }
+                LocalServer only = server.primary();
+                only.pause();
+                Products.PRICES.put("fig", "2.00");
+                products.price("apple");
+                products.priceOnce("pear");
+                products.priceLater("plum").join();
+                products.price("fig");
+                only.resume();
+
+                await().atMost(Duration.ofSeconds(20))
+                        .until(() -> Long.valueOf(0).equals(only.command("EXISTS", "prices::fig")));
+                assertThat(only.command("EXISTS", "prices::apple", "prices::pear", "prices::plum"))
+                        .isEqualTo(3L);
+            });
+        }
+    }
 }

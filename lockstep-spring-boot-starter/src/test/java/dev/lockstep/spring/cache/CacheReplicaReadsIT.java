@@ -102,8 +102,9 @@ class CacheReplicaReadsIT {
                     .subscribeOn(Schedulers.parallel())
                     .block();
 
-            assertThat(cache.get("apple")).isNull();
             assertThat(cache.retrieve("apple").join()).isNull();
+            cache.put("apple", "loaded"); // must not queue behind the eviction
+            assertThat(cache.get("apple")).isNull();
             assertThat(cache.get("pear", String.class)).isEqualTo("2");
             assertThat(cache.get("plum", String.class)).isEqualTo("1");
         });

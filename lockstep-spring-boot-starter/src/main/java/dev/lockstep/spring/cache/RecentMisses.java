@@ -1,0 +1,33 @@
+package dev.lockstep.spring.cache;
+
+import java.util.Arrays;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The keys that a cache has just missed. Spring does not say whether a put stores a loaded value, and may make it on another thread. A
+ * wrong guess changes only how long a put waits in an outage, and whether an equal entry outlasts that. Thread-safe.
+ */
+final class RecentMisses {
+
+    private final AtomicReferenceArray<byte @Nullable []> byHash = new AtomicReferenceArray<>(256);
+
+    void add(byte[] key) {
+        byHash.set(indexOf(key), key);
+    }
+
+    /** @param keep whether further callers may be loading the key */
+    boolean take(byte[] key, boolean keep) {
+        int index = indexOf(key);
+        byte[] missed = byHash.get(index);
+        boolean found = Arrays.equals(missed, key);
+        if (found && !keep) {
+            byHash.compareAndSet(index, missed, null);
+        }
+        return found;
+    }
+
+    private int indexOf(byte[] key) {
+        return Math.floorMod(Arrays.hashCode(key), byHash.length());
+    }
+}
