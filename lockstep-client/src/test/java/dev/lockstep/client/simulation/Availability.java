@@ -28,8 +28,8 @@ final class Availability {
 
     private final Set<Socket> greeted = new HashSet<>();
 
-    /** These report no position for calls, even after their server is promoted. */
-    private final Set<Socket> toReplicas = new HashSet<>();
+    /** Connections whose INFO gives no reply its position: those to a replica, even after its promotion, and those for WAIT. */
+    private final Set<Socket> sideConnections = new HashSet<>();
 
     /** Those that a primary has reported to the client, or that a whole shard was in when the client started. */
     private final Set<String> knownHistories = new HashSet<>();
@@ -49,10 +49,10 @@ final class Availability {
     }
 
     void replied(Socket socket, Socket.Request request) {
-        if (request.epoch < 0) {
-            toReplicas.add(socket);
+        if (request.epoch < 0 || request.words.get(0).equals("WAIT")) {
+            sideConnections.add(socket);
         }
-        if (toReplicas.contains(socket) && !Commands.hasKeys(request.words)) {
+        if (sideConnections.contains(socket) && !Commands.hasKeys(request.words)) {
             return;
         }
         if (request.epoch < 0 || socket.tracks || socket.readsReplica) {
