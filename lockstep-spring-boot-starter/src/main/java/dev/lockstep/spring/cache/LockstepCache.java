@@ -334,8 +334,8 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
         }
         if (BlockingThreads.here()) {
             Duration life = Expiries.of(this, key, value);
-            if (loaded
-                    && common.factory().readsFromReplicas()) { // a replica's miss does not show that there is a primary
+            // A replica's miss does not show that there is a primary.
+            if (loaded && common.factory().readsFromReplicas()) {
                 outages.fill(scope(), name, () -> store(name, bytes, life));
             } else {
                 outages.write(scope(), name, () -> store(name, bytes, life));

@@ -321,7 +321,6 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     void follow(Shard shard) {
         ownsSlots = !context.slotsMove || !shard.slots().isEmpty();
         Node node = shard.primary();
-
         history.topologyNames(node); // before the replicas change: see agreedLineage
         if (node != null) {
             primary.primaryIs(node);
