@@ -138,10 +138,7 @@ final class Availability {
 
     private boolean canRuleOutMigration(Server primary) {
         Server other = servers.primaries[1 - primary.shard];
-        return (!primary.runs() || !client.reaches(primary))
-                && answers(other)
-                && !other.writesPaused
-                && Arrays.equals(other.configEpochs, servers.configEpochs);
+        return answers(other) && !other.writesPaused && Arrays.equals(other.configEpochs, servers.configEpochs);
     }
 
     private boolean answers(Server server) {

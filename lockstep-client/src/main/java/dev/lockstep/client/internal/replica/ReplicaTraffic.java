@@ -32,7 +32,7 @@ final class ReplicaTraffic implements NodeLink.Traffic, Attempt.Own {
      *
      * In a Redis Cluster the key may have left with a moving slot. A fresh replica then has nothing, and unlike its primary it
      * sends no redirect. So the client asks the primary whenever a missing key would have got the same reply. While that primary is
-     * down, the reply counts if no other shard owns or imports the slot. */
+     * unavailable, the reply counts if no other shard owns or imports the slot. */
 
     /** Reads that were written together. */
     private static final class Batch {
@@ -166,7 +166,7 @@ final class ReplicaTraffic implements NodeLink.Traffic, Attempt.Own {
     }
 
     private void ruleOutMigration(Attempt attempt, Call call, @Nullable Position atLeast) {
-        if (!replicas.isPrimaryDown()) {
+        if (replicas.isPrimaryOpen()) {
             toPrimary(call);
             return;
         }
@@ -176,7 +176,7 @@ final class ReplicaTraffic implements NodeLink.Traffic, Attempt.Own {
             boolean hasArrivals = arrival == null
                     || (arrival.position() != null
                             && isFresh(shard.history.lineageForReads(), atLeast, attempt.seen, arrival.position()));
-            if (onlyHere && hasArrivals && replicas.isPrimaryDown() && !replicas.owner.hasLeft(call)) {
+            if (onlyHere && hasArrivals && !replicas.isPrimaryOpen() && !replicas.owner.hasLeft(call)) {
                 answer(attempt, call);
             } else {
                 toPrimary(call);

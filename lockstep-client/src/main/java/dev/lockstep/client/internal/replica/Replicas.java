@@ -214,8 +214,12 @@ public final class Replicas {
         return (call.traits.access() != CommandTraits.Access.READ || hidesMigratedKeys(call)) && !isPrimaryDown();
     }
 
+    boolean isPrimaryOpen() {
+        return primary.address() != null;
+    }
+
     /** Whether neither the lane nor the topology's probes reach the primary. */
-    boolean isPrimaryDown() {
+    private boolean isPrimaryDown() {
         NodeAddress target = primary.target();
         return primary.address() == null && (target == null || !shard.answersAsPrimary(target));
     }
