@@ -159,7 +159,7 @@ final class Simulation {
             CompletableFuture<?> call = caller.callPatiently(kind, world.oneOf(Servers.KEYS));
             world.runUntil(call::isDone);
             boolean mayFail = spreads || !kind.isRead() || caller.client.learns.isByException();
-            if (!call.isCompletedExceptionally() || !mayFail || world.now() >= end) {
+            if (!call.isCompletedExceptionally() || !mayFail || world.now() >= end || world.broken() != null) {
                 return !call.isCompletedExceptionally();
             }
         }
