@@ -151,6 +151,11 @@ class SimulationTest {
         keepsEveryPromise(762255, Draw.of(16, ""));
     }
 
+    @Test
+    void aReadLeavesASecondSilentPrimaryToo() {
+        keepsEveryPromise(174076, Draw.of(18, ""));
+    }
+
     /** Without a history, the client cannot tell that the other read has found a former primary. */
     @Test
     void aNearCacheMayAnswerWithWhatAnEarlierReadIsJustBringing() {

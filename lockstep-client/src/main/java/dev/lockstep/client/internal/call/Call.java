@@ -151,8 +151,8 @@ public final class Call {
     /** How old the call must be before it is next offered to the replicas, while it is held for a primary. */
     public long nextRerouteAgeNanos;
 
-    /** Whether an attempt on a silent primary was abandoned. That happens once, since the read itself may be the slow command. */
-    public boolean abandonedOnPrimary;
+    /** The silent primary on which an attempt was last abandoned. Not twice there, since the read itself may be the slow command. */
+    public @Nullable NodeAddress abandonedOn;
 
     // For the counters, which count a read once however often it is rerouted.
     public boolean rerouted;

@@ -29,16 +29,16 @@ final class ReadRerouter {
     /** Reroutes the reads that are in flight on a silent link. Runs on its event loop. */
     void rerouteSent(NodeLink link) {
         long now = scheduler.now();
-        for (Attempt attempt : link.abandon(each -> each.call != null && mayAbandon(each.call, now))) {
+        for (Attempt attempt : link.abandon(each -> each.call != null && mayAbandon(each.call, link, now))) {
             Call call = Objects.requireNonNull(attempt.call);
-            call.abandonedOnPrimary = true;
+            call.abandonedOn = link.address;
             replicas.reroute(call);
         }
     }
 
-    private boolean mayAbandon(Call call, long now) {
+    private boolean mayAbandon(Call call, NodeLink link, long now) {
         // A KEYS may itself be what stalls the primary, and would then stall a replica too.
-        return !call.abandonedOnPrimary
+        return !link.address.equals(call.abandonedOn)
                 && call.command.getType() != CommandType.KEYS
                 && isCandidate(call)
                 && isAnswerableNow(call, now);
