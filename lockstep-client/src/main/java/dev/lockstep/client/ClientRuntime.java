@@ -52,9 +52,9 @@ final class ClientRuntime {
     private final NodeClient nodes;
     private final SystemScheduler scheduler = new SystemScheduler();
     /** The promises of which the log has said that they do not hold. */
-    private final Set<Promise> told = EnumSet.noneOf(Promise.class);
+    private final Set<Promise> reportedPromises = EnumSet.noneOf(Promise.class);
 
-    private boolean met;
+    private boolean endpointDetected;
     private boolean isolationLogged;
     /** The watcher starts first, and asks about the rest from its own thread. */
     private volatile boolean built;
@@ -150,7 +150,7 @@ final class ClientRuntime {
 
     private void follow(Topology topology) {
         if (topology.version() > 0) {
-            meet(topology);
+            adaptToEndpoint(topology);
             logIsolation();
             core.timeout.warnIfShorterThanFailover();
         }
@@ -186,17 +186,17 @@ final class ClientRuntime {
     }
 
     /** Adapts to the endpoint, and says once what it cannot promise. */
-    private synchronized void meet(Topology topology) {
-        if (!met && !watcher.deployment().isGreeted()) {
+    private synchronized void adaptToEndpoint(Topology topology) {
+        if (!endpointDetected && !watcher.deployment().isGreeted()) {
             nodes.setOptions(watcher.deployment().clientOptions());
             pubSubs.speak(watcher.deployment());
         }
-        met = true;
-        Map<Promise, String> news = new EnumMap<>(Promise.class);
-        news.putAll(topology.unkeptPromises());
-        news.keySet().removeAll(told);
-        if (told.addAll(news.keySet())) {
-            log.warn("{}: {}", watcher.deployment(), Promise.describe(news));
+        endpointDetected = true;
+        Map<Promise, String> unreported = new EnumMap<>(Promise.class);
+        unreported.putAll(topology.unkeptPromises());
+        unreported.keySet().removeAll(reportedPromises);
+        if (reportedPromises.addAll(unreported.keySet())) {
+            log.warn("{}: {}", watcher.deployment(), Promise.describe(unreported));
         }
     }
 

@@ -221,13 +221,13 @@ public final class Replicas {
     /** Whether neither the lane nor the topology's probes reach the primary. */
     private boolean isPrimaryDown() {
         NodeAddress target = primary.target();
-        return primary.address() == null && (target == null || !shard.answersAsPrimary(target));
+        return !isPrimaryOpen() && (target == null || !shard.answersAsPrimary(target));
     }
 
     /** Finds a node for a read that it {@link #accepts}. */
     public void submit(Call call) {
         Freshness freshness = call.policy.freshness();
-        if (freshness.prefersPrimary() && primary.address() != null) {
+        if (freshness.prefersPrimary() && isPrimaryOpen()) {
             // If the primary dies before it has reported a reply's position, no replica may serve that key.
             primary.demand();
             askPrimary(call);
@@ -329,7 +329,7 @@ public final class Replicas {
             return;
         }
         primary.demand();
-        if (call.policy.waitForReplica() && primary.address() != null) {
+        if (call.policy.waitForReplica() && isPrimaryOpen()) {
             mark.whenSettled(() -> {
                 if (mark.position() == null) {
                     askPrimary(call);
@@ -346,7 +346,7 @@ public final class Replicas {
         sampler.wanted(call.policy.freshness().bound().toNanos());
         if (sampleFor(call) != null) {
             askFresh(call);
-        } else if (call.policy.waitForReplica() && primary.address() != null) {
+        } else if (call.policy.waitForReplica() && isPrimaryOpen()) {
             shard.history.samples().whenNext(() -> {
                 if (!call.isDone()) {
                     bounded(call);
@@ -464,7 +464,7 @@ public final class Replicas {
     /** Sends the read to the primary. A replica may still answer it while the primary is unavailable. */
     public void submitToPrimary(Call call) {
         primary.submit(call);
-        if (primary.address() == null) {
+        if (!isPrimaryOpen()) {
             rerouter.watchHeld();
         }
     }
