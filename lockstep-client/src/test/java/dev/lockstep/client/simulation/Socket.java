@@ -204,6 +204,21 @@ final class Socket implements Connection {
 
     @Override
     public void drop() {
+        // Another thread closes an exclusive connection, so a busy event loop may read a reply first.
+        if (world.focuses("late-close") && awaitsExclusiveReply()) {
+            world.later(world.upTo(300 * World.MILLIS), this::dropNow);
+        } else {
+            dropNow();
+        }
+    }
+
+    private boolean awaitsExclusiveReply() {
+        return unanswered.stream()
+                .map(client::operationOf)
+                .anyMatch(operation -> operation != null && operation.kind == Operation.Kind.EXCLUSIVE_GETSET);
+    }
+
+    private void dropNow() {
         if (!dropped) {
             dropped = true;
             execute(this::lose);
