@@ -220,7 +220,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
             byte[] bytes = bytesOf(value);
             Duration life = Expiries.ofSynchronizedLoad(this, key, value);
             misses.take(name, false);
-            if (!turn.isOvertaken() && !outages.notedFill(scope, name, bytes)) {
+            if (!turn.isOvertaken() && !skipsFill(name, bytes)) {
                 outages.fill(scope, name, () -> {
                     store(name, bytes, life);
                     if (turn.isOvertaken()) {
@@ -352,7 +352,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
             return true;
         }
         noteIfWithoutPrimary(name);
-        return outages.isAway(name) && outages.notedFill(scope(), name, bytes);
+        return outages.isAway(name) && outages.deferFill(scope(), name, bytes);
     }
 
     private void supersede(byte[] name) {

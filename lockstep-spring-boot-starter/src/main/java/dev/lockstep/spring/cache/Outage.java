@@ -80,7 +80,7 @@ final class Outage {
         readFailures.set(0);
     }
 
-    synchronized boolean hasNoted(byte[] key) {
+    synchronized boolean isInvalidated(byte[] key) {
         ByteBuffer name = ByteBuffer.wrap(key);
         return changed.containsKey(name) || removing.contains(name) || !overflown.isEmpty();
     }

@@ -81,7 +81,7 @@ final class Outages implements AutoCloseable {
     }
 
     private boolean replicasMayAnswer(Outage outage, byte[] key) {
-        if (byShard.values().stream().anyMatch(any -> any.hasNoted(key)) || !outage.allowsRead()) {
+        if (byShard.values().stream().anyMatch(any -> any.isInvalidated(key)) || !outage.allowsRead()) {
             return false;
         }
         return !outage.hasFailedCall() || (factory.readsFromReplicas() && hasReplica(key));
@@ -109,7 +109,7 @@ final class Outages implements AutoCloseable {
     /** Whether a value that was loaded during an outage need not be stored. Noting its key would make all callers load it. */
     boolean isOnReplica(byte[] key, byte[] value) {
         Outage outage = outageOf(key);
-        if (outage == null || outage.hasNoted(key) || !hasReplica(key)) {
+        if (outage == null || outage.isInvalidated(key) || !hasReplica(key)) {
             return false;
         }
         try {
@@ -277,14 +277,14 @@ final class Outages implements AutoCloseable {
     }
 
     /** As {@link #noted}, for a loaded value. The key stays if Redis turns out to have that value. */
-    boolean notedFill(CacheScope scope, byte[] key, byte[] value) {
+    boolean deferFill(CacheScope scope, byte[] key, byte[] value) {
         Outage outage = deferring(key);
         return outage != null && outage.noteUnlessEqual(scope, key, value);
     }
 
     private @Nullable Outage deferring(byte[] key) {
         Outage outage = outageOf(key);
-        return outage != null && !outage.takesWrites() && (outage.hasFailedCall() || outage.hasNoted(key))
+        return outage != null && !outage.takesWrites() && (outage.hasFailedCall() || outage.isInvalidated(key))
                 ? outage
                 : null;
     }

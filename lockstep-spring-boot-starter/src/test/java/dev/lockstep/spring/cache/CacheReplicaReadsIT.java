@@ -11,11 +11,14 @@ import dev.lockstep.local.LocalServer;
 import io.lettuce.core.ScriptOutputType;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.cache.Cache;
 import org.springframework.cache.CacheManager;
 import reactor.core.publisher.Mono;
@@ -110,8 +113,9 @@ class CacheReplicaReadsIT {
         });
     }
 
-    @Test
-    void aReadThatOnlyOneCallerMustWaitForLeavesTheOthersTheirHits() {
+    @ParameterizedTest(name = "sync: {0}")
+    @ValueSource(booleans = {false, true})
+    void aReadThatOnlyOneCallerMustWaitForLeavesTheOthersTheirHits(boolean sync) {
         try (LocalDeployment redis =
                 LocalRedis.sentinel().replicas(1).downAfter(Duration.ofHours(1)).start()) {
             CachesIT.shop(redis, "lockstep.view=session", "lockstep.timeout=5s", "lockstep.durability.replicas=1")
@@ -126,10 +130,17 @@ class CacheReplicaReadsIT {
                                 .async()
                                 .eval("return 1", ScriptOutputType.INTEGER);
 
-                        assertThat(cache.get("pear")).isNull();
-                        cache.evict("plum"); // keeps the outage open
-                        await().atMost(BOUND).until(script::isDone);
-                        cache.put("pear", "1");
+                        Callable<String> loader = () -> {
+                            cache.evict("plum"); // keeps the outage open
+                            await().atMost(BOUND).until(script::isDone);
+                            return "1";
+                        };
+                        if (sync) {
+                            cache.get("pear", loader);
+                        } else {
+                            assertThat(cache.get("pear")).isNull();
+                            cache.put("pear", loader.call());
+                        }
 
                         assertThat(cache.get("pear", String.class)).isEqualTo("1");
                         cache.put("pear", "2");
