@@ -88,7 +88,7 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
                 String few = answering + " answered, but " + deployment.minimumSentinels() + " must (minimumSentinels)";
                 findings.add(new Finding("the sentinels", new Problem(Kind.NO_PRIMARY, few, false)));
             }
-            for (NodeProbe node : sentinels.isEmpty() ? nodes : named()) {
+            for (NodeProbe node : sentinels.isEmpty() ? suspects() : named()) {
                 findings.add(finding(node));
             }
             findings.addAll(ofSentinels);
@@ -102,11 +102,29 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
                         .map(finding -> finding.problem().kind())
                         .min(Comparator.comparing(Diagnosis::weight))
                         .orElse(Kind.UNREACHABLE);
+        if (kind == Kind.UNREACHABLE && isClusterWithPrimary()) {
+            kind = Kind.NO_PRIMARY;
+        }
         String text = findings.stream().map(Finding::toString).collect(Collectors.joining("; "));
         String far = kind == Kind.UNREACHABLE && ProblemText.isLate(text)
                 ? ". If they are far away, raise connectTimeout and socketTimeout"
                 : "";
         return new TopologyException(kind, "No verified primary for " + deployment + ". " + text + next(kind) + far);
+    }
+
+    /** In a cluster of which some primaries answer, the healthy nodes explain nothing. */
+    private List<NodeProbe> suspects() {
+        List<NodeProbe> failing = nodes.stream().filter(node -> !answers(node)).toList();
+        return isClusterWithPrimary() && !failing.isEmpty() ? failing : nodes;
+    }
+
+    private boolean isClusterWithPrimary() {
+        return deployment.mode() == Deployment.Mode.CLUSTER
+                && nodes.stream().anyMatch(node -> answers(node) && node.state().role() == Role.PRIMARY);
+    }
+
+    private static boolean answers(NodeProbe node) {
+        return node.tried() && node.problem() == null;
     }
 
     private Finding finding(NodeProbe node) {
@@ -123,7 +141,7 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
                     new Problem(
                             Kind.NO_PRIMARY,
                             deployment.mode() == Deployment.Mode.CLUSTER
-                                    ? follows + "; no primary of the cluster answers"
+                                    ? follows + (isClusterWithPrimary() ? "" : "; no primary of the cluster answers")
                                     : sentinels.isEmpty()
                                             ? follows
                                                     + "; give the address of the primary or of the primary endpoint, or with Sentinel redis-sentinel://"
