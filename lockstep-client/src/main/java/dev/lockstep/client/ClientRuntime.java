@@ -2,6 +2,7 @@ package dev.lockstep.client;
 
 import dev.lockstep.client.internal.path.ClientCore;
 import dev.lockstep.client.internal.path.PubSubs;
+import dev.lockstep.client.internal.route.PreferenceCheck;
 import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.client.internal.runtime.Environment;
 import dev.lockstep.client.internal.runtime.SystemScheduler;
@@ -100,6 +101,7 @@ final class ClientRuntime {
         follow(watcher.current());
         followReplicasUntilVerified();
         scheduler.every(TimeUnit.SECONDS.toNanos(1), this::beat);
+        scheduler.every(TimeUnit.SECONDS.toNanos(1), new PreferenceCheck(core.routes)::run);
         if (awaitPrimary) {
             awaitConnections(deployment.connectTimeout());
         }

@@ -86,11 +86,18 @@ public final class Lockstep implements AutoCloseable {
                 builder.waitForFailover,
                 builder.maxWaitingThreads);
         Floors floors = listeners.sharedFloors(builder.onRollback);
-        runtime = new ClientRuntime(builder.deployment, builder.resources, !builder.later, listeners, environment -> {
-            ClientCore made = new ClientCore(environment, limits, builder.keyTimeouts, builder.onRollback, floors);
-            made.routes.replicaPreference = builder.replicaPreference;
-            return made;
-        });
+        runtime = new ClientRuntime(
+                builder.deployment,
+                builder.resources,
+                !builder.later,
+                listeners,
+                environment -> new ClientCore(
+                        environment,
+                        limits,
+                        builder.replicaPreference,
+                        builder.keyTimeouts,
+                        builder.onRollback,
+                        floors));
         watcher = runtime.watcher;
         core = runtime.core;
         primary = new View<>(core, core.policy, StringCodec.UTF8);

@@ -26,7 +26,6 @@ import io.lettuce.core.json.JsonValue;
 import io.lettuce.core.json.arguments.JsonMsetArgs;
 import io.lettuce.core.output.NestedMultiOutput;
 import io.lettuce.core.protocol.CommandArgs;
-import io.lettuce.core.protocol.ProtocolKeyword;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
@@ -214,18 +213,6 @@ class LettuceRoutingIT {
 
     private static <T> T implement(Class<T> type, InvocationHandler handler) {
         return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, handler));
-    }
-
-    private record Keyword(String text) implements ProtocolKeyword {
-        @Override
-        public byte[] getBytes() {
-            return text.getBytes(UTF_8);
-        }
-
-        @Override
-        public String toString() {
-            return text;
-        }
     }
 
     private static void send(String line) {

@@ -14,8 +14,6 @@ import io.lettuce.core.cluster.SlotHash;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.StatusOutput;
 import io.lettuce.core.protocol.CommandArgs;
-import io.lettuce.core.protocol.ProtocolKeyword;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -37,16 +35,8 @@ class ReadAvailabilityIT {
     private static final Duration BOUND = Duration.ofSeconds(30);
     private static final Duration SHORT = Duration.ofMillis(700);
 
-    private record Unlisted() implements ProtocolKeyword {
-        @Override
-        public byte[] getBytes() {
-            return toString().getBytes(StandardCharsets.US_ASCII);
-        }
-
-        @Override
-        public String toString() {
-            return "MODULE.WRITE";
-        }
+    private static LocalDeployment startLinkedPair() {
+        return LocalRedis.sentinel().replicas(1).links(true).downAfter(NEVER).start();
     }
 
     private static void replicate(View<String, String> view, String key, String value) {
@@ -93,7 +83,7 @@ class ReadAvailabilityIT {
                 calls.eval("return 1", ScriptOutputType.INTEGER);
                 calls.blpop(0, "jobs");
                 calls.dispatch(
-                        new Unlisted(),
+                        new Keyword("MODULE.WRITE"),
                         new StatusOutput<>(StringCodec.UTF8),
                         new CommandArgs<>(StringCodec.UTF8).addKey("a"));
             }));
@@ -118,11 +108,7 @@ class ReadAvailabilityIT {
     @Tag("long")
     @Test
     void writesThatTheReplicasLackHoldBackOnlyTheirOwnKeys() {
-        try (LocalDeployment redis = LocalRedis.sentinel()
-                        .replicas(1)
-                        .links(true)
-                        .downAfter(NEVER)
-                        .start();
+        try (LocalDeployment redis = startLinkedPair();
                 Lockstep cache = Lockstep.connect(redis.uri())) {
             LocalServer primary = redis.primary();
             replicate(cache.session(), "price", "1");
@@ -149,11 +135,7 @@ class ReadAvailabilityIT {
     @Tag("long")
     @Test
     void aScriptMayHaveWrittenAnyKey() {
-        try (LocalDeployment redis = LocalRedis.sentinel()
-                        .replicas(1)
-                        .links(true)
-                        .downAfter(NEVER)
-                        .start();
+        try (LocalDeployment redis = startLinkedPair();
                 Lockstep cache = Lockstep.connect(redis.uri())) {
             replicate(cache.session(), "price", "1");
             redis.link(redis.primary(), redis.replicas().get(0)).cut();

@@ -98,9 +98,14 @@ class ReplicaPreferenceIT {
     @Test
     void aZoneSelectsByWhatTheServerReports() {
         try (LocalDeployment redis = LocalRedis.sentinel().replicas(2).start();
+                LogLines log = new LogLines();
                 Lockstep cache = connect(redis, "zone:eu-1a")) {
             LocalServer near = redis.replicas().get(1);
             awaitShare(cache, near, READS / 2);
+            await().atMost(BOUND)
+                    .until(() -> log.containing("WARN No replica matches", ":" + near.port())
+                                    .size()
+                            == 1);
             assumeTrue(
                     String.valueOf(near.command("INFO", "server")).contains("availability_zone"),
                     "needs Valkey's availability-zone");

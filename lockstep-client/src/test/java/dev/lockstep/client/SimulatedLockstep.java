@@ -2,6 +2,7 @@ package dev.lockstep.client;
 
 import dev.lockstep.client.internal.history.Floors;
 import dev.lockstep.client.internal.path.ClientCore;
+import dev.lockstep.client.internal.replica.ReplicaPreference;
 import dev.lockstep.client.internal.route.Routes;
 import dev.lockstep.client.internal.runtime.Environment;
 import dev.lockstep.client.internal.runtime.Events;
@@ -22,7 +23,7 @@ public final class SimulatedLockstep {
             Function<Events, Environment> environment, Limits limits, LockstepListener listener, OnRollback choice) {
         listeners = new Listeners(List.of(listener));
         Floors floors = listeners.sharedFloors(choice);
-        core = new ClientCore(environment.apply(listeners), limits, Map.of(), choice, floors);
+        core = new ClientCore(environment.apply(listeners), limits, ReplicaPreference.NONE, Map.of(), choice, floors);
     }
 
     public void follow(Topology topology) {

@@ -150,15 +150,17 @@ class WaitingCallsIT {
 
     @Test
     void allShardsOfAClusterThatIsDownShareOneLimit() {
-        try (LocalDeployment redis =
-                        LocalRedis.cluster().replicas(0).fullCoverage(true).start();
+        try (LocalDeployment redis = LocalRedis.cluster().fullCoverage(true).start();
                 Lockstep cache = builder(redis, 90).maxWaitingThreads(2).connect()) {
             LocalServer frozen = redis.primary(16383);
             List<LocalServer> others =
                     redis.primaries().stream().filter(node -> node != frozen).toList();
+            redis.replicas(frozen).forEach(LocalServer::kill);
+            LocalServer replica = redis.replicas(redis.primary(0)).get(0);
+            cache.primary().writing(Durability.allReplicas()).sync().set("b", "0");
             frozen.pause();
             await().atMost(BOUND)
-                    .until(() -> others.stream()
+                    .until(() -> Stream.concat(others.stream(), Stream.of(replica))
                             .allMatch(node -> String.valueOf(node.command("CLUSTER", "INFO"))
                                     .contains("cluster_state:fail")));
 
@@ -166,8 +168,32 @@ class WaitingCallsIT {
             var waiting = admitted(
                     onThreads(8, i -> cache.primary().sync().incr(i % 2 == 0 ? "b" : "c")), NoPrimaryException.class);
 
+            // A replica read gets the time of an election. A slow machine cannot break this lower bound.
+            long began = System.nanoTime();
+            assertThatThrownBy(() -> cache.newSession().replica().sync().get("b"))
+                    .hasMessageContaining("maxWaitingThreads");
+            assertThat(Duration.ofNanos(System.nanoTime() - began)).isGreaterThanOrEqualTo(Duration.ofSeconds(1));
+
             frozen.resume();
             waiting.forEach(CompletableFuture::join);
+        }
+    }
+
+    @Test
+    void aStartThatEndsEarlyNamesOnlyTheNodesThatFail() {
+        try (LocalDeployment redis =
+                LocalRedis.cluster().nodeTimeout(Duration.ofHours(1)).start()) {
+            LocalServer dead = redis.primary(16383);
+            dead.kill();
+            Deployment deployment = Deployment.parse(redis.uri()).toBuilder()
+                    .timeout(Duration.ofSeconds(4))
+                    .connectTimeout(BOUND)
+                    .build();
+
+            assertThatThrownBy(() -> Lockstep.builder(deployment).connect().close())
+                    .hasMessageContaining("server 127.0.0.1:" + dead.port())
+                    .hasMessageNotContainingAny(
+                            "no primary of the cluster answers", "not verified", "Check the addresses");
         }
     }
 }

@@ -1,6 +1,5 @@
 package dev.lockstep.client;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -21,7 +20,6 @@ import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.IntegerOutput;
 import io.lettuce.core.protocol.Command;
 import io.lettuce.core.protocol.CommandArgs;
-import io.lettuce.core.protocol.ProtocolKeyword;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.Map;
@@ -49,18 +47,6 @@ class WriteDetectionIT {
         EXCLUSIVE,
         TRANSACTION,
         WITNESS
-    }
-
-    private record Keyword(String text) implements ProtocolKeyword {
-        @Override
-        public byte[] getBytes() {
-            return text.getBytes(US_ASCII);
-        }
-
-        @Override
-        public String toString() {
-            return text;
-        }
     }
 
     private final Set<String> lostKeys = ConcurrentHashMap.newKeySet();

@@ -154,6 +154,9 @@ public final class Call {
     /** The silent primary on which an attempt was last abandoned. Not twice there, since the read itself may be the slow command. */
     public @Nullable NodeAddress abandonedOn;
 
+    /** Whether a replica has answered with a redirection, such as the CLUSTERDOWN of an election. */
+    public volatile boolean redirectedByReplica;
+
     // For the counters, which count a read once however often it is rerouted.
     public boolean rerouted;
     public boolean fellToPrimary;

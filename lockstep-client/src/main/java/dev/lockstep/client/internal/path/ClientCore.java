@@ -11,6 +11,7 @@ import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.OwnCommand;
 import dev.lockstep.client.internal.command.Request;
 import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.replica.ReplicaPreference;
 import dev.lockstep.client.internal.route.Routes;
 import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.client.internal.route.WaitingThreadLimit;
@@ -49,12 +50,13 @@ public final class ClientCore {
     public ClientCore(
             Environment environment,
             Limits limits,
+            ReplicaPreference replicaPreference,
             Map<String, Duration> keyTimeouts,
             OnRollback onRollback,
             Floors floors) {
         this.environment = environment;
 
-        this.routes = new Routes(environment, limits, this::dispatchInCluster);
+        this.routes = new Routes(environment, limits, replicaPreference, this::dispatchInCluster);
         this.deadlines = new Deadlines(
                 environment.scheduler(),
                 routes::sweep,

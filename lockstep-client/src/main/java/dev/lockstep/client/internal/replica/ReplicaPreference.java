@@ -15,7 +15,7 @@ import org.slf4j.LoggerFactory;
 /** Selects the replicas that get the first try of a read. Immutable. */
 public final class ReplicaPreference {
 
-    public static final ReplicaPreference NONE = new ReplicaPreference(lanes -> List.of(), false);
+    public static final ReplicaPreference NONE = new ReplicaPreference(lanes -> lanes, false);
 
     private static final Logger log = LoggerFactory.getLogger(ReplicaPreference.class);
     private static final String EXPECTED =
@@ -75,10 +75,8 @@ public final class ReplicaPreference {
         return needsMeasurements;
     }
 
-    /** Empty if no replica is preferred to another. */
     List<ReplicaLane> select(List<ReplicaLane> lanes) {
-        List<ReplicaLane> selected = lanes.size() < 2 ? lanes : selector.apply(lanes);
-        return selected.size() == lanes.size() ? List.of() : selected;
+        return lanes.isEmpty() ? lanes : selector.apply(lanes);
     }
 
     private static List<ReplicaLane> nearest(List<ReplicaLane> lanes) {

@@ -115,9 +115,11 @@ final class ReplicaTraffic implements NodeLink.Traffic, Attempt.Own {
         if (error != null && (error.startsWith("LOADING") || error.startsWith("MASTERDOWN"))) {
             lane.unusable(link, error);
             replicas.again(call);
-        } else if (error != null && (error.startsWith("NOSCRIPT") || shard.redirect(error, link.address) != null)) {
-            // The primary has the scripts that this client has loaded, and knows where the slots are.
-            toPrimary(call);
+        } else if (error != null && error.startsWith("NOSCRIPT")) {
+            toPrimary(call); // it has the scripts that this client has loaded
+        } else if (error != null && shard.redirect(error, link.address) != null) {
+            call.redirectedByReplica = true;
+            toPrimary(call); // it knows where the slots are
         } else if (hasPromise(call)) {
             batches.getFirst().answered.add(attempt);
         } else {

@@ -57,6 +57,7 @@ public final class Replicas {
     private final Sampler sampler;
     private final ReadRerouter rerouter;
     final ReplicaPreference preference;
+    private volatile boolean matchesPreference;
     private final Acknowledgements acknowledgements;
     private final ListedReplicas listed;
     private final AtomicInteger turn = new AtomicInteger();
@@ -108,7 +109,20 @@ public final class Replicas {
     }
 
     synchronized void updatePreferred() {
-        preferred = preference.select(lanes);
+        List<ReplicaLane> selected = preference.select(lanes);
+        matchesPreference = !selected.isEmpty();
+        preferred = selected.size() == lanes.size() ? List.of() : selected;
+    }
+
+    public List<NodeAddress> connected() {
+        return lanes.stream()
+                .filter(ReplicaLane::isUsable)
+                .map(lane -> lane.address)
+                .toList();
+    }
+
+    public boolean matchesPreference() {
+        return matchesPreference;
     }
 
     /** Measures what the preference depends on. To be called once a second. */

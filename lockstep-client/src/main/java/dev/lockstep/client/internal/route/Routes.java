@@ -54,14 +54,14 @@ public final class Routes {
     public final Trackers trackers = new Trackers();
     /** Runs whenever the lane of a shard has a new link. */
     public volatile Runnable onNewPrimary = () -> {};
-    /** Set before the first topology. */
-    public volatile ReplicaPreference replicaPreference = ReplicaPreference.NONE;
+
     /** Takes the calls that were made for a single server, which has turned out to be a cluster. */
     final Consumer<Call> dispatchInCluster;
 
     final Scans scans = new Scans();
     final Scripts scripts = new Scripts();
     final Environment environment;
+    final ReplicaPreference replicaPreference;
 
     /** The limits that all crossings share. */
     final HeldBounds crossingBounds;
@@ -94,7 +94,12 @@ public final class Routes {
     @GuardedBy("this")
     private long followed = -1;
 
-    public Routes(Environment environment, Limits limits, Consumer<Call> dispatchInCluster) {
+    public Routes(
+            Environment environment,
+            Limits limits,
+            ReplicaPreference replicaPreference,
+            Consumer<Call> dispatchInCluster) {
+        this.replicaPreference = replicaPreference;
         this.dispatchInCluster = dispatchInCluster;
         this.environment = environment;
         this.limits = limits;

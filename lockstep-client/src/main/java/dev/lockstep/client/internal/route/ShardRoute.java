@@ -72,7 +72,7 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
 
     private final Routes routes;
     private final SlotOwnershipCheck ownership;
-    private final Replicas replicas;
+    final Replicas replicas;
 
     /** The servers that a REPLICAOF has reached. The log names each once. */
     private final Set<NodeAddress> roleChanged = ConcurrentHashMap.newKeySet();

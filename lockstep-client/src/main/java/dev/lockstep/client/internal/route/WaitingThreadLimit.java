@@ -116,6 +116,9 @@ public final class WaitingThreadLimit implements Deadlines.Limiter {
         if (!isReplicaRead(call)) {
             return false;
         }
+        if (call.redirectedByReplica && now - call.invokedAt < GRACE_NANOS) {
+            return true; // an election ends within that time
+        }
         NodeAddress node = call.sentTo;
         return node == null
                 ? now - call.invokedAt < (call.held ? REROUTE_NANOS : GRACE_NANOS)

@@ -1,0 +1,42 @@
+package dev.lockstep.client.internal.route;
+
+import dev.lockstep.topology.NodeAddress;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Warns once if the replica preference matches nothing in any shard, which suggests a typo. Confined to the timer thread. */
+public final class PreferenceCheck {
+
+    private static final Logger log = LoggerFactory.getLogger(PreferenceCheck.class);
+
+    /** Replicas report their zones only after they are connected. */
+    private static final int CHECKS_BEFORE_WARNING = 5;
+
+    private static final int MAX_LISTED = 6;
+
+    private final Routes routes;
+    private int remainingChecks = CHECKS_BEFORE_WARNING;
+
+    public PreferenceCheck(Routes routes) {
+        this.routes = routes;
+    }
+
+    /** To be called once a second. */
+    public void run() {
+        if (remainingChecks == 0 || routes.all().stream().anyMatch(shard -> shard.replicas.matchesPreference())) {
+            remainingChecks = 0;
+            return;
+        }
+        List<NodeAddress> replicas = routes.all().stream()
+                .flatMap(shard -> shard.replicas.connected().stream())
+                .limit(MAX_LISTED)
+                .toList();
+        if (!replicas.isEmpty() && --remainingChecks == 0) {
+            log.warn(
+                    "No replica matches the preference (preferReplicas; in Spring read-from or lockstep.prefer-replicas), so reads use all of"
+                            + " them, such as {}. A subnet or a regex must match these hosts, and a zone needs Valkey's availability-zone",
+                    replicas);
+        }
+    }
+}
