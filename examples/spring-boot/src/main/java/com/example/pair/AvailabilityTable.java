@@ -19,9 +19,16 @@ record AvailabilityTable(String scenario, List<Response> responses) {
     List<RequestKind> worseKinds() {
         return Stream.of(RequestKind.values())
                 .filter(kind -> !APART.contains(kind))
-                .filter(kind -> failedOrSlow(Variant.GUIDE, inRow(kind)).size()
-                        > failedOrSlow(Variant.LETTUCE, inRow(kind)).size() + kind.perSecond)
+                .filter(kind -> failedOrSlow(Variant.GUIDE, inRow(kind)).size() > baseline(kind) + kind.perSecond)
                 .toList();
+    }
+
+    /** Lettuce's reads that only lacked a thread, as its pages without Redis did, excuse no read of Lockstep. */
+    private int baseline(RequestKind kind) {
+        int starved = kind.method.equals("GET")
+                ? failedOrSlow(Variant.LETTUCE, inRow(RequestKind.NO_REDIS)).size()
+                : 0;
+        return Math.max(0, failedOrSlow(Variant.LETTUCE, inRow(kind)).size() - starved);
     }
 
     private static Predicate<Response> inRow(RequestKind kind) {

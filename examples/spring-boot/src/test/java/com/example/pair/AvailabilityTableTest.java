@@ -45,4 +45,13 @@ class AvailabilityTableTest {
                         "| *Apart:* `@CacheEvict` | 9 | 0 | 0 + 9 | 0 |",
                         "| *Apart:* write in flight | - | - | 8 + 0 | 0 |");
     }
+
+    @Test
+    void lettucesLackOfThreadsExcusesNoRead() {
+        add(40, Variant.LETTUCE, RequestKind.NO_REDIS, 2_000, null);
+        add(40, Variant.LETTUCE, RequestKind.READ, 2_000, null);
+
+        assertThat(add(5, Variant.GUIDE, RequestKind.READ, 2_000, null).worseKinds())
+                .containsExactly(RequestKind.READ);
+    }
 }

@@ -74,7 +74,8 @@ final class ActorLoop implements Runnable {
 
     /** Returns the session for the next call. */
     private Subject.Session call(Subject.Session session, Workload.Next next) {
-        long invoked = clock.getAsLong();
+        long began = clock.getAsLong();
+        long invoked = began;
         long value = next.value();
         CallOutcome outcome = CallOutcome.OK;
         boolean isSent = false;
@@ -88,7 +89,8 @@ final class ActorLoop implements Runnable {
         } catch (RuntimeException e) {
             outcome = isSent ? subject.outcome(e) : notHandedOver(e);
         }
-        calls.add(new RecordedCall(actor, next.op(), next.key().id(), value, invoked, clock.getAsLong(), outcome));
+        calls.add(
+                new RecordedCall(actor, next.op(), next.key().id(), value, invoked, clock.getAsLong(), outcome, began));
         (outcome.ok() ? tally.ok() : tally.failed()).increment();
         tally.bySlot().merge(next.key().slot(), 1L, Long::sum);
         if (outcome.kind() == CallOutcome.Kind.UNCONFIRMED) {

@@ -15,6 +15,7 @@ import java.util.Set;
  *
  * <p>No read has a time limit. It is judged if the replicas passed a steady series of checks after it began, and is a violation if
  * it failed, or had not returned by their last check of the outage. A machine that stalls breaks the series, and so judges fewer reads.
+ * A wrong value needs no series.
  */
 final class AvailabilityChecker {
 
@@ -47,7 +48,7 @@ final class AvailabilityChecker {
             for (ProbedOutage.Read read : outage.reads()) {
                 List<Long> later =
                         checks.stream().filter(at -> at > read.invoked()).toList();
-                if (!hasSteadySeries(later)) {
+                if (!hasSteadySeries(later) && !(read.wrongValue() && read.returned() < end)) {
                     continue;
                 }
                 judged++;

@@ -2,6 +2,7 @@ package dev.lockstep.drill.internal.client;
 
 import dev.lockstep.client.Consistency;
 import dev.lockstep.client.Lockstep;
+import dev.lockstep.client.NotSentException;
 import dev.lockstep.client.View;
 import dev.lockstep.drill.FaultKind;
 import dev.lockstep.drill.internal.faults.Daemons;
@@ -229,15 +230,19 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
                     });
         }
 
-        /** The first task to end ends the outage. For example, a reply of the primary may raise what reads require. */
+        /** A task that ends also ends the outage, unless its call was never sent: it may raise what reads require. */
         private void spawn(Runnable task) {
             threads.add(Daemons.start("drill-availability", () -> {
+                boolean sent = true;
                 try {
                     task.run();
                 } catch (RedisException e) {
+                    sent = !(e instanceof NotSentException);
                     LOG.debug("A call failed in the outage", e);
                 } finally {
-                    over = true;
+                    if (sent) {
+                        over = true;
+                    }
                 }
             }));
         }
@@ -258,14 +263,16 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
                 LockSupport.parkNanos(READ_INTERVAL_NANOS);
                 long invoked = servers.now();
                 String failure;
+                boolean wrongValue = false;
                 try {
                     String read = view.sync().get(prefix + key);
-                    failure = Objects.equals(read, expected) ? null : "the wrong value " + read;
+                    wrongValue = !Objects.equals(read, expected);
+                    failure = wrongValue ? "the wrong value " + read : null;
                 } catch (RuntimeException e) {
                     failure = e.getClass().getSimpleName();
                 }
                 reads.add(new ProbedOutage.Read(
-                        "of the " + key + " key by " + viewName, invoked, servers.now(), failure));
+                        "of the " + key + " key by " + viewName, invoked, servers.now(), failure, wrongValue));
             }
         }
 

@@ -78,9 +78,14 @@ public final class ClientTable {
         table.count("failed calls", client -> client.figures().callsFailed());
         table.figure("median read / write", client -> medians(client.figures()));
         ClientResult control = result.clients().get(1);
-        return table.text() + "\nWith lagging replicas and a failover, Lockstep always read what it had written,\nbut "
-                + control.name() + " got an older value "
-                + Words.count(count(control, Anomaly.OWN_WRITE_NOT_READ), "time") + ".\n";
+        long stale = count(control, Anomaly.OWN_WRITE_NOT_READ);
+        return table.text()
+                + "\nWith lagging replicas, a failover and a restart, Lockstep always read what it had written"
+                + (result.clients().get(0).figures().told() > 0 ? " or reported its loss" : "")
+                + (stale == 0
+                        ? ",\nand this time so did " + control.name()
+                        : ",\nbut " + control.name() + " got an older value " + Words.count(stale, "time"))
+                + ".\n";
     }
 
     private static String medians(Figures figures) {

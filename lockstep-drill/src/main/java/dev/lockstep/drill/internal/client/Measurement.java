@@ -62,7 +62,10 @@ final class Measurement {
                 .toList();
         ApplicationPauses pauses = history.pauses();
         ToLongFunction<RecordedCall> nanos = call -> pauses.ranBetween(call.invoked(), call.returned());
-        long longest = calls.stream().mapToLong(nanos).max().orElse(0);
+        long longest = calls.stream()
+                .mapToLong(call -> pauses.ranBetween(call.began(), call.returned()))
+                .max()
+                .orElse(0);
         long[] took = calls.stream()
                 .filter(call -> call.ok() && call.op().isComparable())
                 .mapToLong(nanos)

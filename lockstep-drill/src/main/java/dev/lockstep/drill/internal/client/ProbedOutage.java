@@ -20,7 +20,8 @@ record ProbedOutage(int shard, long fromNanos, List<Long> replicaChecks, List<Re
             String what,
             long invoked,
             long returned,
-            @Nullable String failure) {}
+            @Nullable String failure,
+            boolean wrongValue) {}
 
     ProbedOutage {
         replicaChecks = List.copyOf(replicaChecks);

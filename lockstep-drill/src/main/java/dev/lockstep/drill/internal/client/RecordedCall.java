@@ -10,11 +10,17 @@ import java.io.Serializable;
  * @param value what was written or appended, or what was read or counted: a sequence number. A register that does not
  *     exist reads as 0; {@link #FOREIGN} stands for a value that this workload cannot have written. Without meaning for
  *     a read or an increment that failed
+ * @param began before {@code invoked} if the caller first waited for a token
  */
-record RecordedCall(Actor actor, Op op, int key, long value, long invoked, long returned, CallOutcome outcome)
+record RecordedCall(
+        Actor actor, Op op, int key, long value, long invoked, long returned, CallOutcome outcome, long began)
         implements Serializable {
 
     static final long FOREIGN = -1;
+
+    RecordedCall(Actor actor, Op op, int key, long value, long invoked, long returned, CallOutcome outcome) {
+        this(actor, op, key, value, invoked, returned, outcome, invoked);
+    }
 
     boolean ok() {
         return outcome.ok();

@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
 
 class AvailabilityCheckerTest {
 
+    private static final String WRONG = "the wrong value null";
     private static final FaultWindow KILL = fault(FaultKind.KILL_PRIMARY, 1_000, 5_000);
 
     private static FaultWindow fault(FaultKind kind, long from, long healed) {
@@ -29,7 +30,8 @@ class AvailabilityCheckerTest {
                 0,
                 millis(1_005),
                 checks.map(Script::millis).boxed().toList(),
-                List.of(new ProbedOutage.Read("by replica()", millis(invoked), millis(returned), failure))));
+                List.of(new ProbedOutage.Read(
+                        "by replica()", millis(invoked), millis(returned), failure, WRONG.equals(failure)))));
     }
 
     private static List<Integer> violations(List<ProbedOutage> outages, FaultWindow... faults) {
@@ -62,6 +64,11 @@ class AvailabilityCheckerTest {
     @Test
     void aReadJustBeforeTheFailoverIsNotJudged() {
         assertThat(violations(outage(checks(), 2_600, 3_010, null), KILL)).isEmpty();
+    }
+
+    @Test
+    void aWrongValueCountsAlsoJustBeforeTheFailover() {
+        assertThat(violations(outage(checks(), 2_990, 3_010, WRONG), KILL)).containsExactly(1);
     }
 
     @Test
