@@ -92,6 +92,22 @@ final class Observation {
         }
     }
 
+    void bootstrapFrom(NodeAddress address) {
+        context.owner().execute(() -> {
+            if (current.version() > 0) {
+                return;
+            }
+            if (shards instanceof OneShard single) {
+                if (context.deployment().mode() == Deployment.Mode.SENTINEL) {
+                    single.introduceSentinel(address, now());
+                    return;
+                }
+                switchToCluster(single);
+            }
+            suspect(address, "no seed answers");
+        });
+    }
+
     void learn(NodeAddress node, ReplicationInfo seen) {
         Node known = find(node);
         ReplicationInfo info = known == null ? null : known.info();
@@ -153,19 +169,23 @@ final class Observation {
     }
 
     private long wholeTurn(long now) {
-        ProbeContext before = context;
-        if (shards instanceof OneShard single && single.reachesCluster() && !before.isStrict()) {
-            LOG.info("{} is a Redis Cluster, and is used as one", before.deployment());
-            single.close();
-            before.names().are(Map.of());
-            context = before.asCluster();
-            shards = Shards.of(context);
+        if (shards instanceof OneShard single && single.reachesCluster() && !context.isStrict()) {
+            switchToCluster(single);
         }
         long due = shards.duty(now);
         publish(now);
         unpublishedRivals.addAndGet(-weighedRivals);
         weighedRivals = 0;
         return Math.min(due, ask(now));
+    }
+
+    private void switchToCluster(OneShard single) {
+        ProbeContext before = context;
+        LOG.info("{} is a Redis Cluster, and is used as one", before.deployment());
+        single.close();
+        before.names().are(Map.of());
+        context = before.asCluster();
+        shards = Shards.of(context);
     }
 
     /** Has the suspects probed. Returns when to call again; a node that is suspected before then waits for that round. */

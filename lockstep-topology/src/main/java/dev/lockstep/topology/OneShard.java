@@ -186,6 +186,12 @@ final class OneShard implements Shards {
         return watch.believed() == null && nodes.all().stream().anyMatch(probe -> isSeed(probe) && probe.isOfCluster());
     }
 
+    void introduceSentinel(NodeAddress address, long now) {
+        if (sentinels != null) {
+            sentinels.introduce(address, now);
+        }
+    }
+
     void close() {
         nodes.close();
     }

@@ -92,6 +92,12 @@ final class SentinelGroup {
                 .toList();
     }
 
+    /** Asks a sentinel that nobody has listed. It is dropped again if it stays silent while others answer. */
+    void introduce(NodeAddress sentinel, long now) {
+        membership.update(Set.of(sentinel), false, now);
+        add(sentinel);
+    }
+
     void pollNow() {
         probes.values().forEach(SentinelProbe::pollNow);
     }

@@ -301,6 +301,15 @@ public final class TopologyWatcher implements AutoCloseable {
     }
 
     /**
+     * Discovers the deployment from another server than its seeds, unless a primary has been verified already. From any thread.
+     *
+     * @param server one of the deployment's sentinels, or without sentinels a node of its Redis Cluster. The caller vouches for that
+     */
+    public void bootstrapFrom(NodeAddress server) {
+        observation.bootstrapFrom(server);
+    }
+
+    /**
      * Takes a node's INFO that the caller has read. If it differs from the topology, the watcher probes the node at once, and does not
      * rely on this INFO. Cheap, from any thread.
      */

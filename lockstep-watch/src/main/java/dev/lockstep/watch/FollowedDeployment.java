@@ -14,6 +14,7 @@ import dev.lockstep.topology.NodeReport;
 import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
+import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.Topology;
@@ -61,6 +62,7 @@ final class FollowedDeployment {
     private final Set<String> recordedAsSilent = new HashSet<>();
     private final FollowedData data;
     private final ReplicaRules replicas;
+    private final FallbackSeeds fallbackSeeds;
 
     private Topology topology = new Topology(0, List.of());
     private List<ShardState> shards = List.of();
@@ -95,6 +97,7 @@ final class FollowedDeployment {
         this.knownReplicas = stored.replicas();
         this.clock = clock;
         this.observation = observatory.observe(this.deployment, this::reported, censuses);
+        this.fallbackSeeds = new FallbackSeeds(observation.watcher(), stored.seeds(), clock.millis());
     }
 
     /** Runs on the thread of the topology. */
@@ -120,6 +123,7 @@ final class FollowedDeployment {
             return;
         }
         topology = seen;
+        fallbackSeeds.update(seen, isReached(), now);
         history.meet(seen.shards(), now);
         // Half of the timeout, so that a slow answer before the silence does not make a frozen node look like a dead
         // one.
@@ -243,6 +247,7 @@ final class FollowedDeployment {
         return List.of(
                 history.eventChanges(),
                 history.data.news(),
+                fallbackSeeds.saved(),
                 knownReplicas.stream()
                         .filter(ReplicaRules.Known::settled)
                         .map(ReplicaRules.Known::address)
@@ -250,7 +255,9 @@ final class FollowedDeployment {
     }
 
     HistoryStore.Stored stored(Examiner examiner) {
-        return examiner.stored(history.saved(clock.millis())).with(own, knownReplicas);
+        return examiner.stored(history.saved(clock.millis()))
+                .with(own, knownReplicas)
+                .with(fallbackSeeds.saved());
     }
 
     /** The replicas that a primary without sentinels has had, also those that are gone. Any thread may ask. */
@@ -361,19 +368,22 @@ final class FollowedDeployment {
         return shards.stream().mapToInt(shard -> shard.nodes().size()).sum();
     }
 
+    private boolean isReached() {
+        return observation.watcher().sentinels().stream().anyMatch(SentinelView::reachable)
+                || topology.shards().stream().flatMap(Shard::nodes).anyMatch(Node::reachable);
+    }
+
     DeploymentState state(Verdict verdict, Examiner examiner) {
         List<SentinelState> sentinels = observation.watcher().sentinels().stream()
                 .map(view -> new SentinelState(view.address().toString(), view.reachable(), view.problem()))
                 .toList();
-        boolean reached = sentinels.stream().anyMatch(SentinelState::reachable)
-                || topology.shards().stream().flatMap(Shard::nodes).anyMatch(Node::reachable);
         return new DeploymentState(
                 name,
                 uri,
                 observation.watcher().deployment().mode().name().toLowerCase(Locale.ROOT),
                 verdict.health(),
                 version(),
-                reached,
+                isReached(),
                 examiner.isExamined(),
                 verdict.findings(),
                 verdict.accepted(),

@@ -40,7 +40,8 @@ final class HistoryStore implements AutoCloseable {
             List<Issue> setUp,
             List<Issue> own,
             List<List<String>> accepted,
-            List<ReplicaRules.Known> replicas) {
+            List<ReplicaRules.Known> replicas,
+            FallbackSeeds.Saved seeds) {
 
         static final Stored EMPTY = of(History.Saved.EMPTY, List.of(), List.of());
 
@@ -52,21 +53,27 @@ final class HistoryStore implements AutoCloseable {
             own = List.copyOf(Objects.requireNonNullElse(own, List.of()));
             accepted = List.copyOf(Objects.requireNonNullElse(accepted, List.of()));
             replicas = List.copyOf(Objects.requireNonNullElse(replicas, List.of()));
+            seeds = Objects.requireNonNullElse(seeds, FallbackSeeds.Saved.EMPTY);
         }
 
         static Stored of(History.Saved history, List<Issue> present, List<Issue> setUp) {
-            return new Stored(FORMAT, history, present, setUp, List.of(), List.of(), List.of());
+            return new Stored(
+                    FORMAT, history, present, setUp, List.of(), List.of(), List.of(), FallbackSeeds.Saved.EMPTY);
         }
 
         Stored with(List<Issue> found, List<ReplicaRules.Known> known) {
-            return new Stored(format, history, present, setUp, found, accepted, known);
+            return new Stored(format, history, present, setUp, found, accepted, known, seeds);
+        }
+
+        Stored with(FallbackSeeds.Saved known) {
+            return new Stored(format, history, present, setUp, own, accepted, replicas, known);
         }
 
         Stored with(Verdict verdict) {
             List<List<String>> identities = verdict.accepted().stream()
                     .map(each -> each.finding().identity())
                     .toList();
-            return new Stored(format, history, present, setUp, own, identities, replicas);
+            return new Stored(format, history, present, setUp, own, identities, replicas, seeds);
         }
 
         /** The findings that the receivers of alarms know of. */
