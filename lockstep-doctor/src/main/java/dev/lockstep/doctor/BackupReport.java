@@ -30,8 +30,13 @@ public record BackupReport(
         @Nullable Upload upload) {
 
     /** The codes of all findings about a backup. */
-    public static final List<String> CODES =
-            List.of("backup-old", "backup-unreadable", "backup-damaged", "backup-in-future", "backup-upload-behind");
+    public static final List<String> CODES = List.of(
+            "backup-old",
+            "backup-unreadable",
+            "backup-damaged",
+            "backup-in-future",
+            "backup-upload-behind",
+            "backup-stale");
 
     /** A clock that is less ahead does no harm. */
     private static final Duration CLOCKS_APART = Duration.ofMinutes(5);
@@ -81,6 +86,23 @@ public record BackupReport(
     /** The same with other findings. */
     public BackupReport withFindings(List<Finding> others) {
         return new BackupReport(folder, deployment, oldest, latest, ageSeconds, bytes, gaps, others, upload);
+    }
+
+    /**
+     * The same for a backup whose source no longer gets the application's writes.
+     *
+     * @param reason one sentence with what was seen, and then what to do
+     */
+    public BackupReport asStale(String reason) {
+        String[] sentences = reason.split("\\. ", 2);
+        List<Finding> all = new ArrayList<>(findings);
+        all.add(finding(
+                "backup-stale",
+                folder,
+                sentences[0],
+                "A restore would lack the application's latest writes",
+                sentences[sentences.length - 1] + "."));
+        return withFindings(List.copyOf(all));
     }
 
     /** @param mostAge how old the last sound moment may be */

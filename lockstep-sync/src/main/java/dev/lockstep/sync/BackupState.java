@@ -1,6 +1,7 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.archive.BackupFolder;
+import dev.lockstep.sync.internal.archive.StaleNote;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -38,6 +39,14 @@ public record BackupState(
         moments = List.copyOf(moments);
         gaps = List.copyOf(gaps);
         damage = List.copyOf(damage);
+    }
+
+    /**
+     * Why the backup's latest moments lack the application's writes: its source is an abandoned server, or a copy whose {@link Sync} has
+     * stopped. The first sentence says what was seen, and the others what to do. Empty if the backup has seen neither.
+     */
+    public static Optional<String> staleReason(Path folder) {
+        return StaleNote.read(folder);
     }
 
     /** As {@link #of}, but empty if the folder is missing, or no backup was ever started in it. */

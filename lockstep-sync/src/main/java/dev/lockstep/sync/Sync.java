@@ -31,6 +31,9 @@ public final class Sync implements AutoCloseable {
     private final long started;
     private final RunningCopy copy;
 
+    /** Whether the caller last waited for the copy to catch up, with success. */
+    private volatile boolean caughtUp;
+
     /** Names the source of a copy. {@link From#to} names the target. */
     public static From from(Deployment source) {
         return new From(source);
@@ -99,7 +102,10 @@ public final class Sync implements AutoCloseable {
      * @throws SyncException if the copy has ended; the message says why
      */
     public boolean awaitInStep(Duration bound) throws InterruptedException {
-        return copy.awaitInStep(bound);
+        caughtUp = false;
+        boolean inStep = copy.awaitInStep(bound);
+        caughtUp = inStep;
+        return inStep;
     }
 
     /**
@@ -109,6 +115,7 @@ public final class Sync implements AutoCloseable {
      * @throws SyncException why the copy has ended
      */
     public void await(Duration every, Consumer<SyncProgress> reports) throws InterruptedException {
+        caughtUp = false;
         while (true) {
             copy.throwFailure();
             reports.accept(progress());
@@ -133,6 +140,7 @@ public final class Sync implements AutoCloseable {
      * @throws SyncException if the cut-over was called off, or the copy has ended
      */
     public CutOver cutOver(Duration hold, Proof proof, Consumer<String> steps) throws InterruptedException {
+        caughtUp = false;
         return copy.cutOver(hold, proof, steps);
     }
 
@@ -160,9 +168,17 @@ public final class Sync implements AutoCloseable {
         return copy.awaitOrderedCutOver(bound);
     }
 
-    /** Stops the copy after the transactions in flight are committed. It can be started again from there. */
+    /**
+     * Stops the copy after the transactions in flight are committed. It can be started again from there. If the last wait was a
+     * successful {@link #awaitInStep}, the copy counts as finished, and a backup of the target does not become stale.
+     */
     @Override
     public void close() {
-        copy.close();
+        if (caughtUp) {
+            caughtUp = false;
+            copy.finish();
+        } else {
+            copy.close();
+        }
     }
 }

@@ -151,7 +151,10 @@ class UnfitReplicaIT {
                 replica.command("SET", "detached", "1");
                 await().atMost(BOUND).until(() -> target.primary().command("GET", "detached") != null);
                 former.resume();
-                former.command("SET", "later", "1");
+                await().atMost(BOUND).until(() -> {
+                    former.command("INCR", "later");
+                    return sync.progress().lanes().get(0).isHindered();
+                });
 
                 Copies.awaitTrouble(sync, BOUND, ":" + former.port() + " is still a primary");
                 assertThat(sync.progress().isInStep()).isFalse();

@@ -46,7 +46,9 @@ class PageSentencesTest {
                         sources(
                                 "sync",
                                 "PsyncConnection|PsyncRefusal|PsyncSource|RetryLaterException|ServerLinkOpener|ShardArrival|ShardNodes")));
-        MADE.addAll(Sentences.in(sources("sync", "ClosedFiles|FolderReader|CheckedText|SourceTrouble")));
+        MADE.addAll(Sentences.in(
+                sources("sync", "ClosedFiles|FolderReader|CheckedText|SourceTrouble|AbandonmentWatcher|StaleNote")));
+        MADE.addAll(Sentences.passedTo("describe", sources("sync", "StoppedCopyDetector")));
         MADE.addAll(Sentences.passedTo(
                 "RetryLaterException|unanswered|slotsMoving|SlotsMovedException|Trouble|hindered|setback|startOver",
                 sources("sync", ".*")));

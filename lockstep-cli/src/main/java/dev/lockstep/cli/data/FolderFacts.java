@@ -32,7 +32,7 @@ record FolderFacts(
     /** The answer to {@code --max-age}. */
     record Age(boolean ok, @Nullable String restores, String why) {
 
-        static Age of(Optional<Instant> restores, Duration maxAge, Instant now) {
+        static Age of(Optional<Instant> restores, Optional<String> staleReason, Duration maxAge, Instant now) {
             if (restores.isEmpty()) {
                 return new Age(false, null, "the latest moment cannot be restored");
             }
@@ -41,6 +41,12 @@ record FolderFacts(
                 return new Age(false, time.toString(), "the latest moment is in the future, so its age is not known");
             }
             boolean ok = !time.plus(maxAge).isBefore(now);
+            if (ok && staleReason.isPresent()) {
+                return new Age(
+                        false,
+                        time.toString(),
+                        "the latest moment can be restored, but is stale: " + staleReason.get());
+            }
             return new Age(
                     ok,
                     time.toString(),

@@ -87,7 +87,7 @@ public final class VerifyCommand implements Callable<Integer> {
             paramLabel = "TIME",
             description =
                     "With the FOLDER of a backup, for a monitor: exit with 0 if its latest moment can be restored and is not older than this,"
-                            + " whatever gaps lie before. Else with 3.",
+                            + " whatever gaps lie before. Else with 3, as also if its source no longer gets the application's writes.",
             order = 2)
     private @Nullable Duration maxAge;
 
@@ -175,7 +175,9 @@ public final class VerifyCommand implements Callable<Integer> {
             load.listener(progress).run();
             compared = VerifyFacts.of(pair, keys, member, compare(verify, output));
         }
-        FolderFacts.Age age = maxAge == null ? null : FolderFacts.Age.of(folderCheck.restores(), maxAge, Instant.now());
+        FolderFacts.Age age = maxAge == null
+                ? null
+                : FolderFacts.Age.of(folderCheck.restores(), BackupState.staleReason(files), maxAge, Instant.now());
         FolderFacts facts = FolderFacts.of(check, compared, age);
         output.result(facts, facts::print);
         return (age == null ? check.verdict() == FileCheck.Verdict.SOUND : age.ok()) ? ExitCode.OK : ExitCode.FINDINGS;

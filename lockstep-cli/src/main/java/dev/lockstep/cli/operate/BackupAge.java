@@ -30,6 +30,8 @@ final class BackupAge {
                             listing.upload().map(BackupAge::upload).orElse(null),
                             maxAge,
                             Instant.now()))
+                    .map(report ->
+                            BackupState.staleReason(folder).map(report::asStale).orElse(report))
                     .orElseGet(() -> BackupReport.absent(name));
         } catch (SyncException e) {
             return BackupReport.unreadable(name, String.valueOf(e.getMessage()));

@@ -357,8 +357,14 @@ the source has no primary that answers
     源端没有能响应的主节点
 {} is still a primary, and has writes that this copy of {} lacks
     {1} 仍是主节点，而当前同步的是 {2}，因此缺少前者的写入
-If your application uses it, restart sync
-    如果应用使用前者，请重启 sync
+If your application uses it, restart {}
+    如果应用使用前者，请重启 {1}
+the copy is paused, so that a flush does not empty the target: {}
+    同步已暂停，以免清库命令清空目标端：{1}
+{} now leads to another primary, whose writes this copy lacks
+    {1} 现在指向另一个主节点，当前的同步缺少它的写入
+Restart {}, so that it follows the address
+    请重启 {1}，使它跟随该地址
 If not, make it a replica
     否则请把它设为副本
 shard {} has no primary

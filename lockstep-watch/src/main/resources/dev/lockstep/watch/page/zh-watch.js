@@ -3,6 +3,16 @@
 export default String.raw`
 {} has no sound moment
     {1} 中没有可恢复的时刻
+A restore would lack the application's latest writes
+    恢复出的数据会缺少应用最近的写入
+the source of the backup is a copy, and its {} has stopped
+    备份的源端是一个同步目标，而它的 {1} 已停止
+Start it again
+    请重新启动它
+If the copy has ended for good, delete the keys that begin with {} there
+    如果同步已永久结束，请在那里删除以 {1} 开头的键
+{} marks the backup as stale, and cannot be read
+    {1} 表明备份已过时，但该文件无法读取
 Read the log of lockstep backup
     请查看 lockstep backup 的日志
 Its first moment comes once every shard has sent a snapshot

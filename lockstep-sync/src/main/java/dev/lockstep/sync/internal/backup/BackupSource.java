@@ -52,6 +52,10 @@ public final class BackupSource implements AutoCloseable {
         return new MomentSource(source, clock);
     }
 
+    StalenessReport staleness(Path folder, Clock clock) {
+        return new StalenessReport(source, folder, options.listener, clock);
+    }
+
     PsyncSources streams(Clock clock) {
         return new PsyncSources(streams, options.psync, clock::millis);
     }

@@ -71,9 +71,9 @@ public final class BackupSupervisor {
                                         + ", which is in the future. Check the clock. The latest moment is the one that was taken last"));
         Thread moments = new Thread(this::takeMoments, "lockstep-moments");
         Thread tidy = new Thread(this::keepTidying, "lockstep-tidy");
-        try {
+        try (StalenessReport staleness = source.staleness(archive.folder(), clock)) {
             moments.start();
-            for (long since = clock.millis(); !(supervise() && once); since = clock.millis()) {
+            for (long since = clock.millis(); !(supervise(staleness) && once); since = clock.millis()) {
                 // Tidying must know the runs to spare, and must not upload an index that is being replaced.
                 if (tidy.getState() == Thread.State.NEW && !recorders.areResuming()) {
                     tidy.start();
@@ -118,7 +118,7 @@ public final class BackupSupervisor {
     }
 
     /** One round. Returns whether this process has a sound moment that is later than all snapshots that were due. */
-    private boolean supervise() throws InterruptedException {
+    private boolean supervise(StalenessReport staleness) throws InterruptedException {
         BackupFolder backup;
         try {
             backup = archive.read();
@@ -135,7 +135,7 @@ public final class BackupSupervisor {
                 latest == null && began.plus(MomentLimits.LONGEST_DELAY).isAfter(now);
         tidying.spare(recorders.runs(), incidents.hasUnnamed() || awaitsFirstMoment);
         unsettledAt = recorders.areSettled() && !unsettledAt.isAfter(now) ? unsettledAt : now;
-        return latest != null && latest.isAfter(unsettledAt);
+        return staleness.update(latest, now) && latest != null && latest.isAfter(unsettledAt);
     }
 
     /** Closes the file of moments if that is due, and names the moments before incidents. */

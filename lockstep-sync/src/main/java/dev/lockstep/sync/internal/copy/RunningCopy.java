@@ -11,15 +11,18 @@ import dev.lockstep.sync.internal.copier.IdleCopier;
 import dev.lockstep.sync.internal.copier.SourceCopier;
 import dev.lockstep.sync.internal.keywise.KeywiseCopier;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.CopyLiveness;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.LeaseKeeper;
+import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.preflight.CopyWay;
 import dev.lockstep.sync.internal.preflight.Waiting;
 import dev.lockstep.sync.internal.psync.PsyncCopier;
 import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.source.AbandonmentWatcher;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.verify.VerifyResult;
@@ -49,6 +52,7 @@ public final class RunningCopy implements AutoCloseable {
     static final Duration REPORT_EVERY = Duration.ofSeconds(5);
 
     private final ServerAccess source;
+    private final AbandonmentWatcher abandonment;
     private final CopyContext context;
     private final LeaseKeeper keeper;
     private final CopyEvents events;
@@ -66,6 +70,7 @@ public final class RunningCopy implements AutoCloseable {
     private volatile @Nullable String endedBecause;
 
     private volatile boolean expectsEndOfLease;
+    private volatile boolean finished;
     private volatile @Nullable OrderReceiver orders;
 
     /**
@@ -95,6 +100,7 @@ public final class RunningCopy implements AutoCloseable {
         this.closers = closers;
         NetworkThreads threads = opened(NetworkThreads.start(), NetworkThreads::close);
         this.source = opened(Waiting.open(from, threads, "source"), ServerAccess::close);
+        this.abandonment = opened(AbandonmentWatcher.start(source, "sync", clock), AbandonmentWatcher::close);
         ServerAccess target = opened(Waiting.open(to, threads, "target"), ServerAccess::close);
         this.events = new CopyEvents(options.listener);
         CopyStart.Begun begun = new CopyStart(
@@ -107,6 +113,7 @@ public final class RunningCopy implements AutoCloseable {
         this.keeper = opened(begun.keeper(), LeaseKeeper::close);
         this.context = begun.context();
         this.way = begun.way();
+        closers.push(this::markIfFinished);
         this.copier = startCopier(begun.stored());
     }
 
@@ -120,6 +127,7 @@ public final class RunningCopy implements AutoCloseable {
         if (way.isKeywise()) {
             KeywiseCopier keywise = new KeywiseCopier(
                     source,
+                    abandonment,
                     context,
                     events,
                     detection -> events.keyByKey(way.warning(detection).toString()));
@@ -127,7 +135,7 @@ public final class RunningCopy implements AutoCloseable {
             return keywise;
         }
         Optional.ofNullable(way.obstacle(context.own())).ifPresent(obstacle -> LOG.warn("{}", obstacle));
-        PsyncCopier psync = new PsyncCopier(source, context, events);
+        PsyncCopier psync = new PsyncCopier(source, abandonment, context, events);
         opened(psync, SourceCopier::close).start(stored.shards());
         return psync;
     }
@@ -162,7 +170,7 @@ public final class RunningCopy implements AutoCloseable {
         return last != null
                 ? last
                 : copier.progress().stream()
-                        .map(lane -> SourceTrouble.addedTo(lane, source))
+                        .map(lane -> SourceTrouble.addedTo(lane, source, abandonment))
                         .toList();
     }
 
@@ -197,7 +205,7 @@ public final class RunningCopy implements AutoCloseable {
     public boolean awaitInStep(Duration bound) throws InterruptedException {
         BooleanSupplier inStep = copier.inStep(bound);
         long until = context.now() + bound.toNanos();
-        while (!inStep.getAsBoolean()) {
+        while (abandonment.problem() != null || !inStep.getAsBoolean()) {
             throwFailure();
             if (context.now() - until > 0) {
                 return false;
@@ -302,6 +310,33 @@ public final class RunningCopy implements AutoCloseable {
         String why = endedBecause;
         if (why != null) {
             throw new SyncException(why);
+        }
+    }
+
+    /** Closes a copy that was meant to end once it had caught up. Unless it has failed since, a backup of the target does not miss it. */
+    public void finish() {
+        try {
+            throwFailure();
+            finished = orders == null;
+        } catch (RuntimeException e) {
+            LOG.debug("The copy has failed after it had caught up", e);
+        }
+        close();
+    }
+
+    private void markIfFinished() {
+        if (!finished) {
+            return;
+        }
+        finished = false;
+        try (TargetNode records = context.connectToRecords()) {
+            CopyLiveness.markFinished(records.connection(), context.own(), context.options().member);
+        } catch (RetryLaterException | OperatorNeededException e) {
+            LOG.warn(
+                    "The end of the copy could not be recorded, so a backup of the target will report it as stopped: {}",
+                    e.getMessage());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
         }
     }
 

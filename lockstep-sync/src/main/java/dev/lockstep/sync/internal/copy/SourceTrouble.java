@@ -2,19 +2,17 @@ package dev.lockstep.sync.internal.copy;
 
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.server.ShardNodes;
-import dev.lockstep.topology.Deployment;
+import dev.lockstep.sync.internal.source.AbandonmentWatcher;
 import dev.lockstep.topology.Node;
-import dev.lockstep.topology.Position;
-import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Shard;
+import java.util.Objects;
 
-/** Tells from the source's topology why a live copy may lack writes, although it has applied all that arrives. */
+/** Tells why a live copy may lack writes, although it has applied all that arrives. */
 final class SourceTrouble {
 
     private SourceTrouble() {}
 
-    static SyncProgress.Lane addedTo(SyncProgress.Lane lane, ServerAccess source) {
+    static SyncProgress.Lane addedTo(SyncProgress.Lane lane, ServerAccess source, AbandonmentWatcher abandonment) {
         Shard shard = source.shard(lane.shard());
         if (shard == null
                 || shard.slots().isEmpty()
@@ -32,36 +30,15 @@ final class SourceTrouble {
                 lane.written(),
                 lane.units(),
                 lane.lagMillis(),
-                of(shard, source.deployment()));
+                of(shard, abandonment));
     }
 
     /** Empty if there is none. */
-    private static String of(Shard shard, Deployment source) {
+    private static String of(Shard shard, AbandonmentWatcher abandonment) {
         Node primary = shard.primary();
         if (primary == null || !primary.reachable()) {
             return "the source has no primary that answers";
         }
-        // Sentinels and a cluster demote a former primary. Without them, only the operator knows which server the
-        // application uses.
-        if (source.mode() != Deployment.Mode.STANDALONE) {
-            return "";
-        }
-        return ShardNodes.formerPrimaries(shard, source.seeds())
-                .filter(former -> hasWrittenOn(former, primary))
-                .findFirst()
-                .map(former ->
-                        former.address() + " is still a primary, and has writes that this copy of " + primary.address()
-                                + " lacks. If your application uses it, restart sync. If not, make it a replica")
-                .orElse("");
-    }
-
-    private static boolean hasWrittenOn(Node former, Node successor) {
-        ReplicationInfo old = former.info();
-        ReplicationInfo promoted = successor.info();
-        if (!former.reachable() || old == null || promoted == null) {
-            return false;
-        }
-        Position written = old.position();
-        return written.history().equals(promoted.parentHistory()) && written.offset() > promoted.parentCut();
+        return Objects.requireNonNullElse(abandonment.problem(), "");
     }
 }

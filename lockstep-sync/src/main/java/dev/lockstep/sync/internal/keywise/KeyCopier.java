@@ -250,6 +250,9 @@ final class KeyCopier {
             byte[] payload = value.payload();
             bytes += payload == null ? 0 : payload.length;
         }
+        if (!toWrite.isEmpty()) {
+            setup.abandonment().checkNotFlushed(toWrite.stream().anyMatch(value -> value.payload() == null));
+        }
         writer.put(toWrite);
         for (Value value : values) {
             byte[] payload = value.payload();

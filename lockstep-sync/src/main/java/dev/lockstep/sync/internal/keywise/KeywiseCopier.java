@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.Throttle;
 import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.source.AbandonmentWatcher;
 import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
@@ -50,6 +51,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
      */
     record Setup(
             ServerAccess source,
+            AbandonmentWatcher abandonment,
             CopyContext context,
             Throttle throttle,
             long heapBytes,
@@ -74,13 +76,18 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
 
     /** @param announce receives how the copy learns of changes: at first, and whenever that changes */
     public KeywiseCopier(
-            ServerAccess source, CopyContext context, CopyEvents events, Consumer<ChangeDetection> announce) {
+            ServerAccess source,
+            AbandonmentWatcher abandonment,
+            CopyContext context,
+            CopyEvents events,
+            Consumer<ChangeDetection> announce) {
         super("lockstep-copy-keywise", "The source");
         long heapBytes = Runtime.getRuntime().maxMemory();
         List<Share> shares = Share.deal(
                 context.selection(), source.isSharded() ? source.shards() : List.of(), heapBytes, context::now);
         this.setup = new Setup(
                 source,
+                abandonment,
                 context,
                 context.options().newThrottle(context::now),
                 heapBytes,
@@ -155,6 +162,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     protected void runSession() throws RetryLaterException, InterruptedException {
         allowInterrupt();
         try {
+            setup.abandonment().checkNotFlushed(true);
             connectAndCopy();
         } catch (RetryLaterException | DivergenceException e) {
             if (!isStopped()) {

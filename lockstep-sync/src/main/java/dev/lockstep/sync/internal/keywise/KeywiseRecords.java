@@ -82,6 +82,7 @@ final class KeywiseRecords {
         }
         store.watch(own).write();
         store.write(own);
+        store.markRunning();
         ReplicaWait.by(target, context).await();
     }
 

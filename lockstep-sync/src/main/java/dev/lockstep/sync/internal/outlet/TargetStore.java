@@ -98,6 +98,11 @@ public final class TargetStore {
                 primaries.selection().toString());
     }
 
+    /** Call it in each session, since the target may have been emptied. See {@link CopyLiveness}. */
+    public void markRunning() throws RetryLaterException, InterruptedException {
+        CopyLiveness.markRunning(records, own(), primaries.member());
+    }
+
     public OwnKeys own() {
         return primaries.own();
     }

@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.copier.SourceCopier;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.source.AbandonmentWatcher;
 import dev.lockstep.sync.internal.source.PsyncSources;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
@@ -32,6 +33,7 @@ import org.jspecify.annotations.Nullable;
 public final class PsyncCopier implements SourceCopier {
 
     private final ServerAccess source;
+    private final AbandonmentWatcher abandonment;
     private final CopyContext context;
     private final CopyEvents events;
     private final PsyncSources psync;
@@ -45,8 +47,9 @@ public final class PsyncCopier implements SourceCopier {
     /** No later shard gets a number up to this one, so none finds the record or the notes of another. */
     private volatile int lastNumber;
 
-    public PsyncCopier(ServerAccess source, CopyContext context, CopyEvents events) {
+    public PsyncCopier(ServerAccess source, AbandonmentWatcher abandonment, CopyContext context, CopyEvents events) {
         this.source = source;
+        this.abandonment = abandonment;
         this.context = context;
         this.events = events;
         this.psync = new PsyncSources(source, context.options().psync, context.wallClock());
@@ -137,7 +140,15 @@ public final class PsyncCopier implements SourceCopier {
         Spool spool = Spool.open(spoolOf(number), SpoolLimits.of(context.options().spoolBytes));
         ShardArrival arrival = new ShardArrival(spool, listener -> psync.of(shard.name(), spool, listener));
         ShardCopy copy = new ShardCopy(
-                number, shard.name(), source, arrival, context, events, barrier, source.isSharded() ? custody : null);
+                number,
+                shard.name(),
+                source,
+                abandonment,
+                arrival,
+                context,
+                events,
+                barrier,
+                source.isSharded() ? custody : null);
         all.add(copy);
         copy.start();
     }

@@ -14,6 +14,7 @@ import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.server.SlotView;
+import dev.lockstep.sync.internal.source.AbandonmentWatcher;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
@@ -47,6 +48,7 @@ final class ShardCopy extends CopyThread {
     private final int shardNumber;
     private final String shard;
     private final ServerAccess access;
+    private final AbandonmentWatcher abandonment;
     private final ShardArrival source;
     private final CopyContext context;
     private final ShardProgress progress;
@@ -98,6 +100,7 @@ final class ShardCopy extends CopyThread {
             int shardNumber,
             String shard,
             ServerAccess access,
+            AbandonmentWatcher abandonment,
             ShardArrival source,
             CopyContext context,
             CopyEvents events,
@@ -107,6 +110,7 @@ final class ShardCopy extends CopyThread {
         this.shardNumber = shardNumber;
         this.shard = shard;
         this.access = access;
+        this.abandonment = abandonment;
         this.source = source;
         this.context = context;
         this.barrier = barrier;
@@ -276,6 +280,7 @@ final class ShardCopy extends CopyThread {
                 barrier.follows(shardNumber, () -> source.isStreaming() || source.isSpoolFull());
             }
             source.use(generation);
+            store.markRunning();
             if (gate != null) {
                 gate.setGeneration(generation);
             }
@@ -290,7 +295,11 @@ final class ShardCopy extends CopyThread {
             }
             forbidInterrupt();
             new StreamFollower(session, recordWriter, generation, gate, followerOwner)
-                    .run(doubts, expiries, full.expiring());
+                    .run(
+                            doubts,
+                            expiries,
+                            full.expiring(),
+                            new FlushGuard(session, generation, abandonment, () -> access.shard(shard)));
         } catch (IOException e) {
             throw session.unreadable(generation, e);
         }
@@ -299,6 +308,7 @@ final class ShardCopy extends CopyThread {
     /** Returns when the snapshot may replace the target's keys. */
     private void check(CopySession session, Generation generation, @Nullable ShardRecord stored)
             throws RetryLaterException, InterruptedException {
+        abandonment.checkNotAbandoned(); // the snapshot may follow a flush
         SnapshotChecks checks = new SnapshotChecks(session, generation, barrier);
         checks.run(stored);
         try {

@@ -67,6 +67,7 @@ final class StreamCopy {
     private final KeysInDoubt doubts;
 
     private final Inspector inspector;
+    private final FlushGuard flushGuard;
     private final @Nullable SlotGate gate;
     private final ForeignCommands foreign;
     private final TouchedKeyReporter touchedKeys;
@@ -98,6 +99,7 @@ final class StreamCopy {
             TransactionSender sender,
             KeysInDoubt doubts,
             Inspector inspector,
+            FlushGuard flushGuard,
             @Nullable SlotGate gate) {
         CopyContext context = session.context();
         this.mapping = new MappedKeys(session.reader(), context.selection());
@@ -114,6 +116,7 @@ final class StreamCopy {
         this.queue = sender.queue();
         this.doubts = doubts;
         this.inspector = inspector;
+        this.flushGuard = flushGuard;
         this.gate = gate;
         this.foreign = new ForeignCommands(session.reader(), context.leftOut());
         this.touchedKeys = new TouchedKeyReporter(context.touched(), context.selection());
@@ -198,7 +201,7 @@ final class StreamCopy {
     /** Rewrites the units of an import of whole slots, before anything else sees them. */
     private void follow(List<Unit> read) throws RetryLaterException, InterruptedException, IOException {
         if (gate == null) {
-            takeAll(read);
+            takeGuarded(read);
             return;
         }
         List<Unit> followed = new ArrayList<>(read.size());
@@ -211,6 +214,20 @@ final class StreamCopy {
             followed.add(gate.imports().follow(unit));
         }
         takeAll(followed);
+    }
+
+    /** If the copy has to pause at a flush, the target first gets everything before it. */
+    private void takeGuarded(List<Unit> read) throws RetryLaterException, InterruptedException {
+        int from = 0;
+        for (int i = 0; i < read.size(); i++) {
+            if (flushGuard.appliesTo(read.get(i))) {
+                takeAll(read.subList(from, i));
+                from = i;
+                drain();
+                flushGuard.check();
+            }
+        }
+        takeAll(read.subList(from, read.size()));
     }
 
     private void takeAll(List<Unit> units) throws RetryLaterException, InterruptedException {

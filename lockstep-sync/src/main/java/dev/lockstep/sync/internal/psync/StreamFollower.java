@@ -60,7 +60,7 @@ final class StreamFollower {
     }
 
     /** @param doubts and {@code expiries}: including those of earlier sessions */
-    void run(KeysInDoubt doubts, ExpiryTable expiries, ExpiringKeys expiring)
+    void run(KeysInDoubt doubts, ExpiryTable expiries, ExpiringKeys expiring, FlushGuard flushGuard)
             throws RetryLaterException, InterruptedException, IOException {
         ShardRecord record = recordWriter.record();
         generation.releaseSnapshot();
@@ -98,6 +98,7 @@ final class StreamFollower {
                 new TransactionSender(session, queue, record.copyId(), doubts, lateWrites, owner::diverged),
                 doubts,
                 catchUp,
+                flushGuard,
                 gate == null ? null : gate.gate());
         if (gate != null) {
             gate.setStream(copy, planner, catchUp);

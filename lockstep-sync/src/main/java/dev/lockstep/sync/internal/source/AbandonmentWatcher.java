@@ -1,0 +1,206 @@
+package dev.lockstep.sync.internal.source;
+
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ShardNodes;
+import dev.lockstep.sync.internal.source.AbandonmentPolicy.Activity;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Role;
+import dev.lockstep.topology.Shard;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Detects that a copy or a backup follows a promoted replica, while the application writes to the former primary that the URI names.
+ * It also detects that the URI's address has moved away from the followed server. Sentinels and a cluster demote a second primary, so
+ * this concerns only a single server's URI. Thread-safe.
+ */
+public final class AbandonmentWatcher implements AutoCloseable {
+
+    private static final long POLL_MILLIS = 500;
+    private static final Duration TIMEOUT = Duration.ofSeconds(2);
+
+    /** The state for one pair of primaries. */
+    private final class Split {
+        final NodeAddress followed;
+        final AbandonmentPolicy policy = new AbandonmentPolicy();
+        final WriteProbe followedProbe = new WriteProbe(connections, null);
+        final WriteProbe uriProbe;
+
+        Split(NodeAddress uriServer, NodeAddress followed) {
+            this.followed = followed;
+            this.uriProbe = new WriteProbe(connections, primaryRunIds.get(uriServer));
+        }
+    }
+
+    private final ServerAccess source;
+    private final String command;
+    private final LongSupplier clock;
+    private final SourceNodes connections;
+    private final AddressMoveDetector addressMoves;
+    private final Thread thread = new Thread(this::pollUntilClosed, "lockstep-abandonment");
+
+    /** By the address of the former primary. */
+    private final Map<NodeAddress, Split> splits = new HashMap<>();
+
+    /** The last process of each address that has been the followed primary, unless it was a replica since. */
+    private final Map<NodeAddress, @Nullable String> primaryRunIds = new HashMap<>();
+
+    private boolean addressHasMoved;
+    private volatile @Nullable String problem;
+
+    private AbandonmentWatcher(ServerAccess source, String command, LongSupplier clock) {
+        this.source = source;
+        this.command = command;
+        this.clock = clock;
+        this.connections = new SourceNodes(source, ServerAccess.PROBE, TIMEOUT);
+        this.addressMoves =
+                new AddressMoveDetector(new SourceNodes(source, ServerAccess.PROBE, TIMEOUT), clock.getAsLong());
+    }
+
+    /**
+     * @param command what the messages tell the operator to restart
+     * @param clock monotonic nanoseconds
+     */
+    public static AbandonmentWatcher start(ServerAccess source, String command, LongSupplier clock) {
+        AbandonmentWatcher watcher = new AbandonmentWatcher(source, command, clock);
+        if (watcher.isStandalone()) {
+            watcher.thread.setDaemon(true);
+            watcher.thread.start();
+        }
+        return watcher;
+    }
+
+    private boolean isStandalone() {
+        return source.deployment().mode() == Deployment.Mode.STANDALONE;
+    }
+
+    private void pollUntilClosed() {
+        try {
+            while (true) {
+                Node followed = source.shards().get(0).primary();
+                if (followed != null && source.deployment().seeds().contains(followed.address())) {
+                    addressMoves.pollIfDue(followed, clock.getAsLong());
+                }
+                poll();
+                Thread.sleep(POLL_MILLIS);
+            }
+        } catch (InterruptedException e) {
+            // closed
+        }
+    }
+
+    private synchronized void poll() throws InterruptedException {
+        Shard shard = isStandalone() ? source.shards().get(0) : null;
+        Node followed = shard == null ? null : shard.primary();
+        if (shard == null || followed == null) {
+            return; // the verdict stands until the next primary is known
+        }
+        List<Node> formerPrimaries = formerPrimaries(shard, followed);
+        splits.keySet().retainAll(formerPrimaries.stream().map(Node::address).toList());
+        splits.values().removeIf(split -> !split.followed.equals(followed.address()));
+        addressHasMoved = addressMoves.isAbandoned(followed);
+        String found = addressHasMoved
+                ? followed.address() + " now leads to another primary, whose writes this copy lacks. Restart " + command
+                        + ", so that it follows the address"
+                : null;
+        for (Node former : formerPrimaries) {
+            Split split = splits.computeIfAbsent(former.address(), address -> new Split(address, followed.address()));
+            if (former.reachable() || split.policy.isAbandoned()) {
+                Activity atFollowed = split.followedProbe.poll(followed);
+                Activity atFormer = split.uriProbe.poll(former);
+                split.policy.update(atFormer, atFollowed, clock.getAsLong());
+                if (atFormer != Activity.UNREACHABLE) {
+                    primaryRunIds.replace(former.address(), former.runId());
+                }
+            } else {
+                splits.remove(former.address()); // or a flush in the meantime would count as a later one
+            }
+            if (split.policy.isAbandoned()) {
+                found = former.address() + " is still a primary, and has writes that this copy of " + followed.address()
+                        + " lacks. If your application uses it, restart " + command + ". If not, make it a replica";
+            }
+        }
+        problem = found;
+        if (splits.isEmpty()) {
+            connections.close();
+        }
+    }
+
+    private List<Node> formerPrimaries(Shard shard, Node followed) {
+        primaryRunIds.put(followed.address(), followed.runId());
+        for (Node node : shard.replicas()) {
+            if (node.info() != null && node.info().role() != Role.PRIMARY) {
+                primaryRunIds.remove(node.address());
+            }
+        }
+        List<NodeAddress> seeds = source.deployment().seeds();
+        return ShardNodes.formerPrimaries(shard, seeds)
+                // A URI may list a replica beside its primary, and somebody may have detached that replica.
+                .filter(node -> !seeds.contains(followed.address()) || primaryRunIds.containsKey(node.address()))
+                .filter(node -> node.runId() == null || !node.runId().equals(followed.runId()))
+                .toList();
+    }
+
+    /** What was seen and what to do; null unless the followed server is abandoned. Never blocks. */
+    public @Nullable String problem() {
+        return problem;
+    }
+
+    /**
+     * Call it before a flush or a snapshot is applied. It polls first.
+     *
+     * @throws RetryLaterException while the followed server is abandoned
+     */
+    public synchronized void checkNotAbandoned() throws RetryLaterException, InterruptedException {
+        poll();
+        if (problem != null) {
+            throw paused();
+        }
+    }
+
+    /**
+     * For a copy that sees no commands. Call it between reading values and writing them.
+     *
+     * @param deletes whether some of the keys were missing
+     * @throws RetryLaterException while the followed server is abandoned, if it may have been flushed since
+     */
+    public void checkNotFlushed(boolean deletes) throws RetryLaterException, InterruptedException {
+        if (problem == null && !(deletes && isStandalone())) {
+            return;
+        }
+        synchronized (this) {
+            poll();
+            if (deletes && addressHasMoved) { // no new connection can ask the followed server about flushes
+                throw paused();
+            }
+            for (Split split : splits.values()) {
+                if (split.policy.isFlushed()
+                        || (deletes && split.policy.isAbandoned() && !split.followedProbe.seesFlushes())) {
+                    throw paused();
+                }
+            }
+        }
+    }
+
+    private RetryLaterException paused() {
+        return new RetryLaterException("the copy is paused, so that a flush does not empty the target: " + problem);
+    }
+
+    /** Its connections end with the {@link ServerAccess}. */
+    @Override
+    public void close() {
+        thread.interrupt();
+        try {
+            thread.join();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,66 @@
+package dev.lockstep.sync.internal.source;
+
+import dev.lockstep.sync.internal.source.AbandonmentPolicy.Activity;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.Node;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Detects that new connections to the followed address reach another primary, which gets writes, while the open ones stay with the
+ * former. One thread polls, and any may read the verdict.
+ */
+final class AddressMoveDetector {
+
+    private static final long INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    private final SourceNodes connections;
+    private AbandonmentPolicy policy = new AbandonmentPolicy();
+    private WriteProbe probe;
+    private long polledAt;
+    private @Nullable String followedRunId;
+    private volatile @Nullable String abandonedRunId;
+
+    /** @param connections not shared, since each poll needs a new connection */
+    AddressMoveDetector(SourceNodes connections, long now) {
+        this.connections = connections;
+        this.probe = new WriteProbe(connections, null);
+        this.polledAt = now;
+    }
+
+    void pollIfDue(Node followed, long now) throws InterruptedException {
+        String runId = followed.runId();
+        if (runId == null || !followed.reachable() || Math.abs(now - polledAt) < INTERVAL_NANOS) {
+            return;
+        }
+        polledAt = now;
+        if (!runId.equals(followedRunId)) {
+            reset(runId);
+        }
+        Activity activity = Activity.UNREACHABLE;
+        try (connections) {
+            String reached =
+                    connections.of(followed).ask("INFO", "server").info().field("run_id");
+            if (reached == null || reached.equals(runId)) {
+                reset(runId);
+            } else {
+                activity = probe.poll(followed);
+            }
+        } catch (RetryLaterException | OperatorNeededException e) {
+            // The policy ends the verdict if this lasts.
+        }
+        policy.update(activity, Activity.UNREACHABLE, now);
+        abandonedRunId = policy.isAbandoned() ? runId : null;
+    }
+
+    private void reset(String runId) {
+        followedRunId = runId;
+        policy = new AbandonmentPolicy();
+        probe = new WriteProbe(connections, null);
+    }
+
+    boolean isAbandoned(Node followed) {
+        return followed.runId() != null && followed.runId().equals(abandonedRunId);
+    }
+}
