@@ -38,8 +38,17 @@ final class ConfigFile {
     /** A keyboard for Chinese types these in place of the signs of YAML. */
     private static final Pattern FULL_WIDTH = Pattern.compile("(?m)^[^#\n]*?([，、；：【】])");
 
-    /** What precedes a value on its line, and what follows it. The parser refuses tabs there. */
-    private static final Pattern MARGIN = Pattern.compile("(?m)^[ \t]*+(?:[\\w-]++:|-)?[ \t]*+|\t++(?= *+(?:#|$))");
+    /** Tabs, and the no-break, ideographic and zero-width spaces that come with text from a web page or a chat. */
+    private static final String BLANK = "[\\h\\u200B\\u2060\\uFEFF]";
+
+    /** The blanks around a key and before its value, and at the end of a line. The parser knows only spaces there. */
+    private static final Pattern MARGIN =
+            Pattern.compile("(?m)^_*+(?:(['\"]?)[\\w-]++\\1_*+:|-)?_*+|(?<!_)_++$".replace("_", BLANK));
+
+    /** Quoted text (group 1), which stays as it is, or blanks beside the signs of a list and before a comment. */
+    private static final Pattern SEPARATOR = Pattern.compile(
+            ("(?<=_|[,\\[])((?:'[^'\n]*+')++|\"(?:[^\"\\\\\n]++|\\\\.)*+\")" + "|(?<=[,\\[])_++|(?<!_)_++(?=[,\\]#])")
+                    .replace("_", BLANK));
 
     /**
      * One key of the file.
@@ -61,7 +70,7 @@ final class ConfigFile {
 
     /** @throws IllegalArgumentException if the file cannot be read, or has another form */
     List<Entry> read() {
-        String yaml = MARGIN.matcher(load()).replaceAll(margin -> margin.group().replace('\t', ' '));
+        String yaml = withPlainSpaces(load());
         Node root = parse(yaml)
                 .orElseThrow(
                         () -> new IllegalArgumentException(file + " is empty; expected lines such as 'listen: 9641'"));
@@ -91,6 +100,17 @@ final class ConfigFile {
                             .toList()));
         }
         return entries;
+    }
+
+    private static String withPlainSpaces(String yaml) {
+        String trimmed = MARGIN.matcher(yaml).replaceAll(margin -> plainSpaces(margin.group()));
+        return SEPARATOR
+                .matcher(trimmed)
+                .replaceAll(match -> match.group(1) != null ? "$1" : plainSpaces(match.group()));
+    }
+
+    private static String plainSpaces(String text) {
+        return text.replaceAll("\\p{Cf}", "").replaceAll("\\h", " ");
     }
 
     private String text(String key, Node value, String yaml) {

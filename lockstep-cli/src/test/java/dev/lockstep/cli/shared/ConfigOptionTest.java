@@ -156,6 +156,18 @@ class ConfigOptionTest {
         }
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"\u00A0", "\u202F", "\u2007", "\u3000", " \u200B", "\uFEFF ", "\t"})
+    void anyKindOfSpaceSeparatesAndStaysWithinQuotes(String space) throws IOException {
+        String lines =
+                "rate_:_5_\n_\ncopy-name:_name_#_why\ninclude:_\n__-_a_\n\"exclude\":_[_b_,_'c,_d_#'_,_\"_e\"]_\n";
+        ParseResult parsed = parse("sync", "--config", file(PAIR + lines.replace("_", space)));
+        assertThat(values(parsed, "--rate")).containsExactly("5");
+        assertThat(values(parsed, "--copy-name")).containsExactly("name");
+        assertThat(values(parsed, "--include")).containsExactly("a");
+        assertThat(values(parsed, "--exclude")).containsExactly("b", "c,_d_#".replace("_", space), space + "e");
+    }
+
     @Test
     void aTildeIsTheHomeInTheFileAndAfterAnOption() throws IOException {
         ParseResult parsed = parse("watch", "--config", file("history: ~/history\n"), "--token-file=~/token");
