@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -23,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param lineage its histories, each with the offset from which the run follows it
  * @param files the snapshot, and the increments without a gap. Only the last may be open
  * @param secretNames under which its source has run renamed commands
+ * @param crcBySha256 the CRC-32C of closed files, which is far cheaper to check. Earlier releases neither write nor keep it
  * @param endOfOpen how far the open increment is on the disk, in format 1; null if only the increment itself shows that
  */
 record RunIndex(
@@ -31,6 +33,7 @@ record RunIndex(
         List<Position> lineage,
         List<RunFile> files,
         Set<String> secretNames,
+        Map<String, String> crcBySha256,
         @Nullable EndMark endOfOpen) {
     static final String PREFIX = "index-";
 
@@ -41,6 +44,7 @@ record RunIndex(
         lineage = List.copyOf(lineage);
         files = List.copyOf(files);
         secretNames = Set.copyOf(secretNames);
+        crcBySha256 = Map.copyOf(crcBySha256);
         if (lineage.isEmpty() || files.isEmpty() || !files.get(0).isClosed()) {
             throw new IllegalArgumentException("it lacks a history or the snapshot");
         }
@@ -70,6 +74,7 @@ record RunIndex(
         List<Position> lineage = new ArrayList<>();
         List<RunFile> files = new ArrayList<>();
         Set<String> secretNames = new HashSet<>();
+        Map<String, String> crcBySha256 = new HashMap<>();
         String[] end = null;
         for (String line : isOld ? lines : CheckedText.checked(lines)) {
             switch (line.split(" ", 2)[0]) {
@@ -84,6 +89,10 @@ record RunIndex(
                     files.add(file(run, words, files.size())
                             .closed(mark(words[3], words[4], CheckedText.time(words[5]), words[6]), words[7]));
                 }
+                case "file-crc32c" -> {
+                    String[] words = CheckedText.words(line, 3);
+                    crcBySha256.put(words[1], words[2]);
+                }
                 case "renamed" -> secretNames.add(CheckedText.words(line, 2)[1]);
                 case "end" -> end = CheckedText.words(line, 5);
                 default -> {} // a later release may add lines that a reader can do without
@@ -94,7 +103,7 @@ record RunIndex(
         }
         return isOld && end != null
                 ? withManifest(path, begun, lineage, end)
-                : new RunIndex(path, begun, lineage, files, secretNames, null);
+                : new RunIndex(path, begun, lineage, files, secretNames, crcBySha256, null);
     }
 
     private static RunFile file(Path run, String[] words, int number) {
@@ -146,6 +155,7 @@ record RunIndex(
                     lineage,
                     files,
                     Set.of(),
+                    Map.of(),
                     namesLast && !last.isClosed()
                             ? endOfOpen
                             : agrees
@@ -237,6 +247,10 @@ record RunIndex(
                             ? "open " + start
                             : "closed " + start + " " + end.offset() + " " + end.database() + " "
                                     + end.time().toEpochMilli() + " " + end.bytes() + " " + file.sha256());
+            String crc = crcBySha256.get(file.sha256());
+            if (crc != null) {
+                lines.add("file-crc32c " + file.sha256() + " " + crc);
+            }
         }
         return lines;
     }

@@ -12,6 +12,7 @@ import io.netty.buffer.Unpooled;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
@@ -22,13 +23,16 @@ import java.security.MessageDigest;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.zip.CRC32C;
+import java.util.zip.CheckedInputStream;
 import org.jspecify.annotations.Nullable;
 
 /** Appends the stream of a shard to a run. After a failure it must be dropped; {@link #resume} goes on. Confined to one thread. */
@@ -50,6 +54,7 @@ public final class RunWriter implements AutoCloseable {
     private final MessageDigest sum = DataFile.newSha256();
     private final CRC32C crc = new CRC32C();
     private final Set<String> secretNames;
+    private final Map<String, String> crcBySha256;
     private boolean isIndexStale;
     private EndMark saved;
     private FileChannel out;
@@ -68,6 +73,7 @@ public final class RunWriter implements AutoCloseable {
         this.session = session;
         this.begun = index.begun();
         this.secretNames = new HashSet<>(index.secretNames());
+        this.crcBySha256 = new HashMap<>(index.crcBySha256());
         this.files = new ArrayList<>(index.files());
         RunFile former = last();
         if (!former.isClosed()) {
@@ -112,7 +118,7 @@ public final class RunWriter implements AutoCloseable {
             }
             EndMark closing = mark(to, end.offset(), end.database(), end.time());
             PrivateFiles.rename(draft, own.plain());
-            files.add(own.closed(closing, HexFormat.of().formatHex(sum.digest())));
+            files.add(withChecksums(own, closing));
         } finally {
             Files.deleteIfExists(draft);
         }
@@ -131,22 +137,26 @@ public final class RunWriter implements AutoCloseable {
             PrivateFiles.folder(PrivateFiles.folder(draft).resolve(RunFile.FOLDER));
             RunFile base = RunFile.open(draft, 0, start.offset());
             MessageDigest hash = DataFile.newSha256();
+            CRC32C crc = new CRC32C();
             long size = 0;
             try (FileChannel to = PrivateFiles.create(base.plain())) {
                 for (ByteBuffer chunk = ByteBuffer.allocate(CHUNK); snapshot.read(size, chunk.clear()) >= 0; ) {
                     size += chunk.position();
                     hash.update(chunk.array(), 0, chunk.position());
+                    crc.update(chunk.array(), 0, chunk.position());
                     PrivateFiles.write(to, chunk.flip());
                 }
                 to.force(true);
             }
             EndMark end = new EndMark(start.offset(), start.database(), now, size);
+            String sha256 = HexFormat.of().formatHex(hash.digest());
             new RunIndex(
                             draft.resolve(RunIndex.PREFIX + session),
                             now,
                             List.of(new Position(start.history(), start.offset())),
-                            List.of(base.closed(end, HexFormat.of().formatHex(hash.digest()))),
+                            List.of(base.closed(end, sha256)),
                             Set.of(),
+                            Map.of(sha256, CheckedText.hex(crc.getValue())),
                             null)
                     .write();
             PrivateFiles.rename(draft, folder);
@@ -172,7 +182,7 @@ public final class RunWriter implements AutoCloseable {
     }
 
     private void writeIndex() throws IOException {
-        new RunIndex(indexPath(), begun, lineage, files, secretNames, null).write();
+        new RunIndex(indexPath(), begun, lineage, files, secretNames, crcBySha256, null).write();
         isIndexStale = false;
     }
 
@@ -190,11 +200,22 @@ public final class RunWriter implements AutoCloseable {
     /** Reads its closed files, and returns the first that fails its checksum. */
     public Optional<Path> findDamagedFile() {
         return files.stream()
-                .filter(file -> file.isClosed()
-                        && RunFile.failsChecksum(
-                                new ServerFiles.Part(file.plain(), ServerFiles.Part.WHOLE, file.sha256())))
+                .filter(file -> file.isClosed() && failsChecksum(file))
                 .map(RunFile::onDisk)
                 .findFirst();
+    }
+
+    private boolean failsChecksum(RunFile file) {
+        String expected = crcBySha256.get(file.sha256());
+        if (expected == null) {
+            return RunFile.failsChecksum(new ServerFiles.Part(file.plain(), ServerFiles.Part.WHOLE, file.sha256()));
+        }
+        try (CheckedInputStream in = new CheckedInputStream(DataFile.stream(file.plain()), new CRC32C())) {
+            in.transferTo(OutputStream.nullOutputStream());
+            return !expected.equals(CheckedText.hex(in.getChecksum().getValue()));
+        } catch (IOException e) {
+            return true;
+        }
     }
 
     /** Where its stream goes on. */
@@ -298,7 +319,13 @@ public final class RunWriter implements AutoCloseable {
 
     private void closeIncrement() throws IOException {
         out.close();
-        files.set(files.size() - 1, last().closed(saved, HexFormat.of().formatHex(sum.digest())));
+        files.set(files.size() - 1, withChecksums(last(), saved));
+    }
+
+    private RunFile withChecksums(RunFile increment, EndMark end) {
+        String sha256 = HexFormat.of().formatHex(sum.digest());
+        crcBySha256.put(sha256, CheckedText.hex(crc.getValue()));
+        return increment.closed(end, sha256);
     }
 
     /** Puts everything on the disk, and closes the last increment. */

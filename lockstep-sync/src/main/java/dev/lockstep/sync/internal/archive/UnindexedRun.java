@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.zip.ZipException;
@@ -65,6 +66,7 @@ record UnindexedRun(int shard, Serial serial, Path folder) {
                 List.of(origin.position()),
                 files,
                 Set.of(),
+                Map.of(),
                 null);
     }
 }

@@ -1,0 +1,46 @@
+package dev.lockstep.sync.internal.archive;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** The check of a run's files before a new process continues it. */
+class RunWriterTest {
+    @ParameterizedTest(name = "packed {0}, with CRC {1}")
+    @CsvSource({"false, true", "true, true", "false, false"})
+    void aChangedByteIsFoundInEachClosedFile(boolean packs, boolean hasCrc, @TempDir Path folder) throws Exception {
+        try (MadeBackup killed = new MadeBackup(folder, MadeBackup.START)) {
+            killed.shard(0).snapshot("a").write("SET", "key", "adopted");
+            killed.moment();
+        }
+        try (MadeBackup made = new MadeBackup(folder, MadeBackup.START.plusSeconds(10))) {
+            Path run = made.shard(0).resume().write("SET", "key", "closed").run;
+            made.moment();
+            made.stop(packs, List.of());
+            RunIndex index = BackupFolder.open(folder).runs().get(0).index();
+            assertThat(index.crcBySha256()).hasSize(3);
+            CheckedText.write(
+                    index.path(),
+                    index.lines().stream()
+                            .filter(line -> hasCrc || !line.startsWith("file-crc32c"))
+                            .toList());
+
+            try (RunWriter writer = RunWriter.resume(run, made.archive.session())) {
+                for (RunFile file : index.files()) {
+                    assertThat(writer.findDamagedFile()).isEmpty();
+                    byte[] intact = Files.readAllBytes(file.onDisk());
+                    byte[] changed = intact.clone();
+                    changed[changed.length / 2] ^= 1;
+                    Files.write(file.onDisk(), changed);
+                    assertThat(writer.findDamagedFile()).contains(file.onDisk());
+                    Files.write(file.onDisk(), intact);
+                }
+            }
+        }
+    }
+}
