@@ -33,14 +33,27 @@ public record BackupListing(
     public record Period(Instant from, Instant to, long firstKeys, long lastKeys, long bytes) {}
 
     /**
-     * A flush or another loss of keys at the source.
+     * A flush or another loss of keys at the source. A loss with two candidates has two entries with the same time and text.
      *
      * @param time at which the backup saw it
      * @param moment the name of the moment before it, for {@link Restore#named}
      * @param keys that this moment has, give or take the writes of a second
      * @param pinned whether that moment stays until {@link Backup#release}
+     * @param momentTime the time of that moment
      */
-    public record Incident(Instant time, String what, String moment, long keys, boolean pinned) {}
+    public record Incident(
+            Instant time,
+            String what,
+            String moment,
+            long keys,
+            boolean pinned,
+            Instant momentTime,
+            LossCandidate candidate) {
+        /** An incident whose moment is right before it. */
+        public Incident(Instant time, String what, String moment, long keys, boolean pinned) {
+            this(time, what, moment, keys, pinned, time, LossCandidate.LAST);
+        }
+    }
 
     /**
      * How far the program of {@link Backup#after} has copied the backup, by its exit codes.
@@ -85,7 +98,9 @@ public record BackupListing(
                                             incident.what(),
                                             each.name(),
                                             each.moment().keys(),
-                                            each.isPinned())))
+                                            each.isPinned(),
+                                            each.moment().time(),
+                                            incident.candidate())))
                             .toList(),
                     backup.keep(),
                     UploadNote.read(folder)

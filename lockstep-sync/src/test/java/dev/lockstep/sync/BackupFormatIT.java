@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.sync.internal.archive.MadeBackup;
 import dev.lockstep.topology.Deployment;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -17,10 +18,12 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A stored backup of format 1, made of Redis 6.2. Every later release must restore it, and find its damage. */
 class BackupFormatIT {
@@ -96,6 +99,25 @@ class BackupFormatIT {
         assertThatThrownBy(() -> Restore.latest(folder).into(folder.resolve("into"), LoadListener.NONE))
                 .hasMessageContaining(finding);
         assertThat(folder.resolve("into")).doesNotExist();
+    }
+
+    @Tag("long")
+    @ParameterizedTest
+    @ValueSource(strings = {"df8f11e3", "9335e109"})
+    void thatOfALaterReleaseIsContinued(String release, @TempDir Path copy) throws Exception {
+        MadeBackup.copy(Path.of("src/test/resources/stored", release, "backup"), copy);
+        try (MadeBackup made = new MadeBackup(copy, Restore.latest(copy).time().plusSeconds(100))) {
+            made.shard(0).resume().write("RPUSH", "list", "continued");
+            made.moment();
+            made.stop();
+        }
+
+        assertThat(FileCheck.of(copy, LoadListener.NONE).damage()).isEmpty();
+        try (LocalDeployment target = LocalRedis.standalone().start()) {
+            Restore.latest(copy).to(Deployment.parse(Copies.slow(target.uri()))).run();
+            assertThat(target.primary().command("LRANGE", "list", "0", "-1"))
+                    .isEqualTo(List.of("in the snapshot", "before the moment", "after it", "continued"));
+        }
     }
 
     @Test

@@ -78,6 +78,31 @@ class BackupNightIT {
     }
 
     @Test
+    void theMomentBeforeARestartHasTheWritesSinceThePeakOfKeys() throws Exception {
+        try (LocalDeployment source =
+                LocalRedis.standalone().config("repl-diskless-sync-delay", "0").start()) {
+            LocalServer server = source.primary();
+            server.command("EVAL", "for i = 1, 1000 do redis.call('SET', 'key:' .. i, i) end", "0");
+            BackupListing.Incident restart;
+            try (RunningBackup running = new RunningBackup(RunningBackup.of(source, folder), folder)) {
+                running.awaitMoment();
+                server.command("EVAL", "for i = 1, 100 do redis.call('EXPIRE', 'key:' .. i, 0) end", "0");
+                server.command("SET", "orders", "100");
+                running.awaitMoment();
+                server.kill();
+                server.restartEmpty();
+                restart = awaitIncident("come back with 0");
+            }
+
+            LoadResult result =
+                    Restore.named(folder, restart.moment()).to(uri(source)).run();
+            assertThat(server.command("GET", "orders")).isEqualTo("100");
+            assertThat(result.targetKeys()).isEqualTo(901);
+            assertThat(restart.pinned()).isTrue();
+        }
+    }
+
+    @Test
     void aRenamedWriteComesBackIntoAPlainServerAndIntoItsSource() throws Exception {
         try (LocalDeployment source = LocalRedis.standalone()
                         .config("repl-diskless-sync-delay", "0")

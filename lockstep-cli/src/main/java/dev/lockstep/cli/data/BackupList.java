@@ -6,6 +6,7 @@ import dev.lockstep.cli.shared.TypedDuration;
 import dev.lockstep.cli.shared.TypedSize;
 import dev.lockstep.sync.BackupListing;
 import dev.lockstep.sync.BackupState;
+import dev.lockstep.sync.LossCandidate;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -35,7 +36,9 @@ record BackupList(
             String what,
             String moment,
             @Nullable Long keys,
-            boolean pinned) {}
+            boolean pinned,
+            Instant momentTime,
+            LossCandidate candidate) {}
 
     static BackupList of(BackupListing listing) {
         BackupState state = listing.state();
@@ -55,7 +58,13 @@ record BackupList(
                 state.moments(),
                 listing.incidents().stream()
                         .map(one -> new Incident(
-                                one.time(), one.what(), one.moment(), nullIfUnknown(one.keys()), one.pinned()))
+                                one.time(),
+                                one.what(),
+                                one.moment(),
+                                nullIfUnknown(one.keys()),
+                                one.pinned(),
+                                one.momentTime(),
+                                one.candidate()))
                         .toList(),
                 state.damage());
     }
@@ -95,9 +104,20 @@ record BackupList(
             table.lines().forEach(line -> output.line(line.toString()));
         }
         moments.forEach(moment -> output.line("Exact moment: " + moment.name() + ", " + moment.time()));
+        String lastHeading = "";
         for (Incident one : incidents) {
-            output.line(one.what + ", seen at " + one.time + ".");
-            output.line("  Before that: " + one.moment + ", with " + text(one.keys) + " keys"
+            String heading = one.what + ", seen at " + one.time + ".";
+            if (!heading.equals(lastHeading)) {
+                output.line(heading);
+            }
+            lastHeading = heading;
+            String label = switch (one.candidate) {
+                case LAST -> "Before that";
+                case EARLIEST -> "Earliest candidate";
+                case LATEST -> "Latest candidate";
+                case PEAK -> "Last peak before that (a later moment may be better)";
+            };
+            output.line("  " + label + ": " + one.moment + ", with " + text(one.keys) + " keys, at " + one.momentTime
                     + (one.pinned ? ". It is pinned until backup --release" : ""));
         }
         damage.forEach(place -> output.line("Damage: " + place));

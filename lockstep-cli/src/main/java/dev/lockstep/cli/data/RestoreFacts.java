@@ -65,7 +65,8 @@ record RestoreFacts(
             output.line(
                     "This is the exact moment '" + name + "', " + when + ": all shards were in this state at once.");
         } else if (name != null) {
-            output.line("This is the moment '" + name + "', " + when + ": the last one before that loss of keys.");
+            output.line(
+                    "This is the moment '" + name + "', " + when + ", which the backup has named for a loss of keys.");
         } else {
             output.line("This is a moment by the clock, " + when
                     + ": each shard was in its state then, give or take some milliseconds.");

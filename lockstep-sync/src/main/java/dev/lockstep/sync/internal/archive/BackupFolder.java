@@ -158,9 +158,10 @@ public final class BackupFolder {
 
     /** Oldest first. */
     public List<Named> named() {
-        Timeline.Stretch pinned = Retention.pinned(timeline).orElse(null);
+        List<Timeline.Stretch> pinned = Retention.pinned(timeline);
         return timeline.named().stream()
-                .map(one -> new Named(one.file().name(), one.last(), one.file().incident(), one.equals(pinned)))
+                .map(one -> new Named(
+                        timeline.uniqueName(one), one.last(), one.file().incident(), pinned.contains(one)))
                 .toList();
     }
 
@@ -176,6 +177,40 @@ public final class BackupFolder {
             }
         }
         return Optional.empty();
+    }
+
+    /** The moment by the clock with this time, or else the last sound one before it. The key count decides if the clock was set back. */
+    public Optional<RecordedMoment> momentOrEarlier(Instant time, long keys) throws IOException {
+        for (Timeline.Stretch one : timeline.stretches()) {
+            if (!time.isBefore(one.first().time()) && !time.isAfter(one.last().time())) {
+                for (RecordedMoment moment : one.moments()) {
+                    if (moment.time().equals(time) && moment.keys() == keys) {
+                        return Optional.of(moment);
+                    }
+                }
+            }
+        }
+        return lastBefore((moment, runs) -> !moment.time().isAfter(time));
+    }
+
+    /**
+     * Passes on the sound moments by the clock since a time, in the order in which they were taken.
+     *
+     * @param allSince files that end before this time give only one in {@code stride} moments
+     */
+    public void replay(Instant since, Instant allSince, int stride, Consumer<RecordedMoment> consumer)
+            throws IOException {
+        for (Timeline.Stretch one : timeline.stretches()) {
+            Instant first =
+                    one.first().time().isBefore(since) ? since : one.first().time();
+            Instant last = one.last().time();
+            if (!last.isBefore(since)) {
+                one.file().sampled(last.isBefore(allSince) ? stride : 1).moments().stream()
+                        .filter(moment ->
+                                !moment.time().isBefore(first) && !moment.time().isAfter(last))
+                        .forEach(consumer);
+            }
+        }
     }
 
     /** The runs that the latest sound moment by the clock needs. */

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.archive;
 
+import dev.lockstep.sync.LossCandidate;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.SlotRange;
@@ -17,6 +18,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -163,9 +165,12 @@ public final class MomentChoice {
 
     /** A warning if an earlier moment has far more keys: after a loss, or after an empty server has replaced the source. */
     private Optional<String> lostKeys(RecordedMoment latest) {
-        Optional<Timeline.Stretch> pinned = Retention.pinned(timeline);
+        Predicate<Timeline.Stretch> hasFarMoreKeys =
+                one -> latest.keys() >= 0 && one.last().keys() > 2 * latest.keys() + RecordedIncident.FEW_KEYS;
+        Optional<Timeline.Stretch> pinned =
+                Retention.pinned(timeline).stream().filter(hasFarMoreKeys).findFirst();
         return Stream.concat(pinned.stream(), timeline.stretches().stream())
-                .filter(one -> latest.keys() >= 0 && one.last().keys() > 2 * latest.keys() + RecordedIncident.FEW_KEYS)
+                .filter(hasFarMoreKeys)
                 .reduce((chosen, later) -> pinned.filter(chosen::equals).orElse(later))
                 .map(one ->
                         "The latest moment has only " + RecordedIncident.count(latest.keys()) + " keys, and the moment "
@@ -260,6 +265,10 @@ public final class MomentChoice {
      * @param occurrence as for {@link #at}
      */
     public RestorePoint named(String name, int occurrence) {
+        if (name.matches("[^#]+#[1-9]\\d{0,5}")) { // as Timeline.uniqueName gives it
+            int sign = name.indexOf('#');
+            return named(name.substring(0, sign), Integer.parseInt(name.substring(sign + 1)));
+        }
         List<Found> found = timeline.named().stream()
                 .filter(one -> one.file().name().equals(name))
                 .map(one -> new Found(one, one.last()))
@@ -284,8 +293,45 @@ public final class MomentChoice {
                         listed.get(),
                         List.of());
             }
-            return pointOf(occurrenceOf(found, name, occurrence), List.of());
+            boolean areLosses =
+                    found.stream().allMatch(one -> one.stretch.file().incident() != null);
+            Found chosen = occurrenceOf(found, name, areLosses ? Math.max(1, occurrence) : occurrence);
+            return pointOf(chosen, alternativesTo(chosen.stretch));
         });
+    }
+
+    /** Warnings if another moment may be nearer to the start of the loss. */
+    private List<String> alternativesTo(Timeline.Stretch chosen) throws IOException {
+        RecordedIncident incident = chosen.file().incident();
+        if (incident == null) {
+            return List.of();
+        }
+        List<String> warnings = new ArrayList<>();
+        if (incident.candidate() == LossCandidate.PEAK) {
+            warnings.add(
+                    "An earlier release has named this moment at the last peak of the key count, so a later moment may be better. The loss was seen at "
+                            + incident.time()
+                            + backup.lastBefore((moment, runs) -> moment.time().isBefore(incident.time()))
+                                    .filter(moment ->
+                                            moment.time().isAfter(chosen.last().time()))
+                                    .map(moment -> ". The last moment before that has "
+                                            + RecordedIncident.count(moment.keys()) + " keys: --until " + moment.time())
+                                    .orElse(", and the backup has no moment in between"));
+        } else if (incident.candidate() != LossCandidate.LAST) {
+            warnings.add("It is not known when this loss began. This moment is the " + incident.candidateWord()
+                    + " candidate, with " + RecordedIncident.count(chosen.last().keys())
+                    + " keys. If you know the time, give it to --until");
+        }
+        for (Timeline.Stretch other : timeline.named()) {
+            if (!other.equals(chosen)
+                    && (incident.isSameLoss(other.file().incident())
+                            || other.file().name().equals(chosen.file().name()))) {
+                warnings.add("Another candidate for this loss is '" + timeline.uniqueName(other) + "', "
+                        + other.last().time() + ", with "
+                        + RecordedIncident.count(other.last().keys()) + " keys");
+            }
+        }
+        return warnings;
     }
 
     /** A time or a name may occur twice: a clock may have been set back, or a copy may have the files of two backups. */

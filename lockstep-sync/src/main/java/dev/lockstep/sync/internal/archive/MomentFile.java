@@ -58,9 +58,9 @@ record MomentFile(
     static @Nullable MomentFile read(Path path, Serial serial, String name) throws IOException {
         long size = Files.size(path);
         CheckedText.requireSmall(size);
-        Lines head = new Lines(serial);
+        Lines head = new Lines(path, serial);
         for (long most = FIRST_READ; head.moments.isEmpty(); most *= 8) {
-            head = new Lines(serial);
+            head = new Lines(path, serial);
             for (Iterator<String> lines =
                             wholeLines(bytes(path, 0, Math.min(size, most))).iterator();
                     lines.hasNext() && head.moments.isEmpty(); ) {
@@ -87,20 +87,34 @@ record MomentFile(
         } catch (IllegalArgumentException e) {
             // reading all lines, below, finds where the damage begins
         }
-        Content all = content(path, serial, size);
+        Content all = content(path, serial, size, 1);
         RecordedMoment last = all.moments.isEmpty() ? first : all.moments.get(all.moments.size() - 1);
         return new MomentFile(path, serial, name, head.gap, head.incident, first, last, wholeSize, all.damage);
     }
 
     /** Reads all lines up to {@link #last}. */
     Content all() throws IOException {
-        return content(path, serial, size);
+        return content(path, serial, size, 1);
     }
 
-    private static Content content(Path path, Serial serial, long size) throws IOException {
-        Lines lines = new Lines(serial);
+    /** As {@link #all}, but parses only one in so many moments, and the last. */
+    Content sampled(int stride) throws IOException {
+        return content(path, serial, size, stride);
+    }
+
+    private static Content content(Path path, Serial serial, long size, int stride) throws IOException {
+        Lines lines = new Lines(path, serial);
         try {
-            wholeLines(bytes(path, 0, size)).forEach(lines::take);
+            int sinceHeader = 0;
+            for (Iterator<String> all = wholeLines(bytes(path, 0, size)).iterator(); all.hasNext(); ) {
+                String line = all.next();
+                if (!Lines.isMoment(line)) {
+                    sinceHeader = 0;
+                    lines.take(line);
+                } else if (sinceHeader++ % stride == 0 || !all.hasNext()) {
+                    lines.take(line);
+                }
+            }
             return new Content(lines.moments, null);
         } catch (IllegalArgumentException e) {
             return new Content(
@@ -130,6 +144,7 @@ record MomentFile(
 
     /** Parses the lines of a file in their order. */
     private static final class Lines {
+        private final String fileName;
         private final boolean haveChecksums;
         private final List<RecordedMoment> moments = new ArrayList<>();
         private final List<RecordedMoment.Part> shards = new ArrayList<>();
@@ -137,7 +152,8 @@ record MomentFile(
         private @Nullable String gap;
         private @Nullable RecordedIncident incident;
 
-        Lines(Serial serial) {
+        Lines(Path path, Serial serial) {
+            this.fileName = String.valueOf(path.getFileName());
             this.haveChecksums = !serial.isOfFormat1();
         }
 
@@ -164,7 +180,9 @@ record MomentFile(
             } else if (line.startsWith(GAP)) {
                 gap = line.substring(GAP.length());
             } else if (line.startsWith(RecordedIncident.WORD)) {
-                incident = RecordedIncident.parse(line);
+                incident = RecordedIncident.parse(line, fileName);
+            } else if (incident != null && line.startsWith(RecordedIncident.CANDIDATE)) {
+                incident = incident.withCandidate(line);
             }
         }
 

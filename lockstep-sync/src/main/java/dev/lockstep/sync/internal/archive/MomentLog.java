@@ -69,13 +69,14 @@ public final class MomentLog {
         open = archive.newSerial(moment.time());
         Path next =
                 PrivateFiles.folder(archive.folder().resolve(MomentFile.CLOCK)).resolve(open.toString());
-        PrivateFiles.replace(next, text(with(gap == null ? null : MomentFile.GAP + gap, moment.head()), moment));
+        PrivateFiles.replace(
+                next, text(with(gap == null ? List.of() : List.of(MomentFile.GAP + gap), moment.head()), moment));
         file = next;
         bytes = 0;
     }
 
-    private static List<String> with(@Nullable String first, List<String> lines) {
-        return Stream.concat(Stream.ofNullable(first), lines.stream()).toList();
+    private static List<String> with(List<String> first, List<String> lines) {
+        return Stream.concat(first.stream(), lines.stream()).toList();
     }
 
     private static String text(List<String> before, RecordedMoment moment) {
@@ -121,7 +122,7 @@ public final class MomentLog {
             throws IOException {
         Path file = PrivateFiles.folder(backup.resolve(MomentFile.EXACT))
                 .resolve(name + "@" + Serial.random(moment.time().getEpochSecond()));
-        PrivateFiles.replace(file, text(with(incident == null ? null : incident.line(), moment.head()), moment));
+        PrivateFiles.replace(file, text(with(incident == null ? List.of() : incident.lines(), moment.head()), moment));
         return file;
     }
 }

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.archive;
 
+import dev.lockstep.sync.LossCandidate;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -18,8 +19,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What a backup keeps: the moments since a time, the last ones of the run before the latest, and the one before the source's largest loss
- * of keys. It keeps all while it has no sound moment. Immutable.
+ * What a backup keeps: the moments since a time, the last ones of the run before the latest, and the {@linkplain #pinned pinned}
+ * ones. It keeps all while it has no sound moment. Immutable.
  */
 public final class Retention {
     /** The head stops listing a file so long before its deletion, so that a slow copy by tar misses no file that its head lists. */
@@ -37,7 +38,7 @@ public final class Retention {
         List<Timeline.Stretch> all = timeline.stretches();
         List<Timeline.Stretch> kept = new ArrayList<>(sinceTheRunBefore(all));
         timeline.latest().ifPresent(kept::add);
-        pinned(timeline).ifPresent(kept::add);
+        kept.addAll(pinned(timeline));
         Stream.concat(all.stream(), timeline.named().stream())
                 .filter(one -> !one.last().time().isBefore(horizon))
                 .forEach(kept::add);
@@ -78,14 +79,43 @@ public final class Retention {
                 .ifPresent(run -> runs.add(run.folder()));
     }
 
+    /**
+     * The candidates of the largest sudden loss, and of the largest loss of any kind. A daily decline by half counts as a slow loss and begins at
+     * the peak, so it would otherwise displace every restart and flush.
+     */
+    static List<Timeline.Stretch> pinned(Timeline timeline) {
+        return Stream.concat(largestLoss(timeline, true).stream(), largestLoss(timeline, false).stream())
+                .flatMap(one -> Stream.concat(Stream.of(one), timeline.candidatesWith(one).stream()))
+                .distinct()
+                .toList();
+    }
+
     /** The moment with the most keys before a loss of most of them, of those that nobody has released. */
-    static Optional<Timeline.Stretch> pinned(Timeline timeline) {
+    private static Optional<Timeline.Stretch> largestLoss(Timeline timeline, boolean onlySudden) {
         return timeline.named().stream()
-                .filter(one ->
-                        one.file().incident() != null && one.file().incident().lostMost())
-                .filter(one -> Files.notExists(released(one.file())))
+                .filter(one -> mayBePinned(one.file(), onlySudden))
                 .reduce((earlier, later) ->
                         later.last().keys() >= earlier.last().keys() ? later : earlier);
+    }
+
+    private static boolean mayBePinned(MomentFile file, boolean onlySudden) {
+        RecordedIncident incident = file.incident();
+        return incident != null
+                && incident.lostMost()
+                && (!onlySudden || incident.candidate() == LossCandidate.LAST)
+                && Files.notExists(released(file));
+    }
+
+    /** The name of the larger loss that keeps a moment from being pinned. */
+    public static Optional<String> pinnedInsteadOf(BackupFolder backup, String name) {
+        Timeline timeline = backup.timeline();
+        return timeline.named().stream()
+                .filter(one -> one.file().name().equals(name)
+                        && mayBePinned(one.file(), false)
+                        && !pinned(timeline).contains(one))
+                .findFirst()
+                .flatMap(one -> largestLoss(timeline, mayBePinned(one.file(), true)))
+                .map(timeline::uniqueName);
     }
 
     private static Path released(MomentFile file) {
@@ -93,23 +123,31 @@ public final class Retention {
     }
 
     /**
-     * Lets the moment before a loss expire as any other. A backup may be running.
+     * Lets the moment before a loss expire as any other, with the other candidate of that loss. A backup may be running.
      *
      * @throws OperatorNeededException if there is no such moment
      */
     public static void release(BackupFolder backup, String name) throws IOException {
-        List<MomentFile> files = backup.files().named.stream()
-                .filter(file -> file.name().equals(name) && file.incident() != null)
+        Timeline timeline = backup.timeline();
+        List<RecordedIncident> losses = Stream.concat(
+                        backup.files().named.stream().filter(file -> file.name().equals(name)),
+                        timeline.named().stream()
+                                .filter(one -> timeline.uniqueName(one).equals(name))
+                                .map(Timeline.Stretch::file))
+                .flatMap(file -> Stream.ofNullable(file.incident()))
                 .toList();
-        if (files.isEmpty()) {
+        if (losses.isEmpty()) {
             throw new OperatorNeededException("The backup in " + backup.folder() + " has no moment '" + name
                     + "' before a loss of keys. "
-                    + pinned(backup.timeline())
+                    + pinned(timeline).stream()
+                            .findFirst()
                             .map(one -> "The pinned one is " + one.file().name())
                             .orElse("No moment is pinned"));
         }
-        for (MomentFile file : files) {
-            PrivateFiles.replace(released(file), "");
+        for (MomentFile file : backup.files().named) {
+            if (losses.stream().anyMatch(loss -> loss.isSameLoss(file.incident()))) {
+                PrivateFiles.replace(released(file), "");
+            }
         }
     }
 

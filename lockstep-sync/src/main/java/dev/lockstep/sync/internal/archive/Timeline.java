@@ -3,10 +3,13 @@ package dev.lockstep.sync.internal.archive;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.BiPredicate;
 import java.util.stream.IntStream;
@@ -43,6 +46,7 @@ final class Timeline {
     private final BiPredicate<Run, Position> holds;
     private final List<Stretch> stretches = new ArrayList<>();
     private final List<Stretch> named = new ArrayList<>();
+    private final Map<Path, String> numberedNames = new HashMap<>();
     private final List<String> damage = new ArrayList<>();
 
     /** Why moments are missing before the next stretch; null if none are. */
@@ -66,6 +70,13 @@ final class Timeline {
             }
         }
         named.sort(Comparator.comparing(one -> one.first().time()));
+        Map<String, Integer> occurrences = new HashMap<>();
+        for (Stretch one : named) {
+            int occurrence = occurrences.merge(one.file.name(), 1, Integer::sum);
+            if (occurrence > 1 && one.file.incident() != null) {
+                numberedNames.put(one.file.path(), one.file.name() + "#" + occurrence);
+            }
+        }
     }
 
     private void add(MomentFile file) throws IOException {
@@ -129,6 +140,19 @@ final class Timeline {
     /** The sound moments that have names, oldest first. */
     List<Stretch> named() {
         return named;
+    }
+
+    /** The name of a named moment. 9335e109 could store one name for several losses; the later ones get {@code #2} and so on. */
+    String uniqueName(Stretch moment) {
+        return numberedNames.getOrDefault(moment.file.path(), moment.file.name());
+    }
+
+    /** The named moments of the same loss as this one, itself included, oldest first. */
+    List<Stretch> candidatesWith(Stretch moment) {
+        RecordedIncident incident = moment.file.incident();
+        return named.stream()
+                .filter(one -> incident != null && incident.isSameLoss(one.file.incident()))
+                .toList();
     }
 
     /** The moments that a time can choose. The moment before an incident can be chosen only by its name. */

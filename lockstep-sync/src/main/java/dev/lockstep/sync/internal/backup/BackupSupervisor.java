@@ -51,7 +51,7 @@ public final class BackupSupervisor {
         this.unsettledAt = began;
 
         this.momentLog = new MomentLog(archive);
-        this.incidents = new Incidents(archive.lastRead());
+        this.incidents = new Incidents(archive.read());
         Recorder.Context context = new Recorder.Context(
                 archive, options.every, clock, incidents, source.names(), options.listener::event, this::warn);
         this.recorders = new Recorders(context, source.streams(clock));

@@ -1,10 +1,15 @@
 package dev.lockstep.sync.internal.backup;
 
+import dev.lockstep.sync.LossCandidate;
 import dev.lockstep.sync.internal.archive.BackupFolder;
+import dev.lockstep.sync.internal.archive.MomentLimits;
 import dev.lockstep.sync.internal.archive.MomentLog;
 import dev.lockstep.sync.internal.archive.RecordedIncident;
 import dev.lockstep.sync.internal.archive.RecordedMoment;
+import dev.lockstep.sync.internal.archive.Retention;
 import dev.lockstep.sync.internal.archive.Run;
+import dev.lockstep.sync.internal.backup.LossDetector.Loss;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -12,19 +17,19 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Notices that a source has lost keys, and names the moment before that. Thread-safe. Time is an argument. */
+/** Names the moments before flushes and other losses of keys. Thread-safe. Time is an argument. */
 final class Incidents {
     /** The stream shows a flush, and the moments show its effect. Both should come into one report. */
     private static final Duration GATHERING = Duration.ofSeconds(2);
@@ -32,8 +37,10 @@ final class Incidents {
     /** Equal flushes within this time are one incident, since some applications flush all the time. */
     private static final Duration BETWEEN_EQUAL_FLUSHES = Duration.ofSeconds(10);
 
-    /** It is no incident if a source takes longer than this to lose half of its keys. */
-    private static final Duration LOOK_BACK = Duration.ofDays(1);
+    /** Parsing a day of moments takes seconds, so a start reads only the recent ones in full. */
+    static final Duration FULL_REPLAY = Duration.ofMinutes(30);
+
+    static final int REPLAY_STRIDE = 30;
 
     private static final String NO_MOMENT = ", and the backup has no moment from before that";
 
@@ -50,77 +57,35 @@ final class Incidents {
         }
     }
 
-    /** @param withKeys the last moment that had the keys */
-    private record Loss(RecordedMoment withKeys, RecordedIncident incident) {}
-
     private final List<Flush> flushes = new ArrayList<>();
     private final List<Loss> losses = new ArrayList<>();
     private final Map<String, Instant> flushedAt = new HashMap<>();
-    private @Nullable RecordedMoment last;
-    private @Nullable RecordedMoment withKeys;
-    private long peakKeys;
+    private final LossDetector detector = new LossDetector(losses::add);
 
-    /** Replays the folder's moments since its last loss, so that it also notices a loss while no backup was running. */
-    Incidents(BackupFolder backup) {
-        Instant since = Stream.concat(
-                        backup.named().stream()
-                                .map(BackupFolder.Named::incident)
-                                .filter(Objects::nonNull)
-                                .filter(RecordedIncident::lostMost)
-                                .map(RecordedIncident::time),
-                        backup.latestTime().map(time -> time.minus(LOOK_BACK)).stream())
+    /** Replays the folder's last day, so that it also notices a loss that began before this process did. */
+    Incidents(BackupFolder backup) throws IOException {
+        List<RecordedIncident> named = backup.named().stream()
+                .map(BackupFolder.Named::incident)
+                .filter(Objects::nonNull)
+                .toList();
+        Instant latest = backup.latestTime().orElse(Instant.EPOCH);
+        Instant lastLoss = named.stream()
+                .filter(RecordedIncident::lostMost)
+                .map(RecordedIncident::time)
                 .max(Comparator.naturalOrder())
                 .orElse(Instant.MIN);
-        backup.periods().stream()
-                .map(BackupFolder.Period::last)
-                .filter(moment -> !moment.time().isBefore(since))
-                .forEach(this::see);
-        losses.removeIf(loss -> !loss.incident.lostMost());
+        backup.replay(
+                latest.minus(LossDetector.WINDOW),
+                latest.minus(FULL_REPLAY),
+                REPLAY_STRIDE,
+                moment -> detector.replay(moment, lastLoss));
+        losses.removeIf(
+                loss -> named.stream().anyMatch(incident -> !incident.time().isBefore(loss.time())));
     }
 
     /** Call this for each moment by the clock. */
     synchronized void see(RecordedMoment moment) {
-        long keys = moment.keys();
-        if (keys < 0) {
-            return;
-        }
-        RecordedMoment before = last;
-        boolean hasNewHistory = before != null && !moment.histories().containsAll(before.histories());
-        if (withKeys != null
-                && 2 * keys < peakKeys
-                && (peakKeys > RecordedIncident.FEW_KEYS || (hasNewHistory && keys == 0))) {
-            String what = (hasNewHistory ? "The source has come back with " : "The source has only ")
-                    + RecordedIncident.count(keys) + " of " + RecordedIncident.count(peakKeys) + " keys";
-            losses.add(new Loss(withKeys, new RecordedIncident(moment.time(), what, true)));
-            peakKeys = 0;
-        } else if (before != null && hasNewHistory) {
-            emptiedShard(before, moment)
-                    .ifPresent(what -> losses.add(new Loss(before, new RecordedIncident(moment.time(), what, false))));
-        }
-        if (withKeys == null
-                || Duration.between(withKeys.time(), moment.time()).abs().compareTo(LOOK_BACK) > 0) {
-            peakKeys = 0;
-        }
-        if (keys >= peakKeys - peakKeys / 100) {
-            peakKeys = Math.max(peakKeys, keys);
-            withKeys = moment;
-        }
-        last = moment;
-    }
-
-    private static Optional<String> emptiedShard(RecordedMoment before, RecordedMoment now) {
-        return before.shards().stream()
-                .flatMap(earlier -> now.shards().stream()
-                        .filter(later -> later.slots().equals(earlier.slots())
-                                && !later.position()
-                                        .history()
-                                        .equals(earlier.position().history())
-                                && 2 * later.keys() < earlier.keys()
-                                && (later.keys() == 0 || earlier.keys() > RecordedIncident.FEW_KEYS))
-                        .map(later -> "The shard with the slots " + later.slots() + " has come back with "
-                                + RecordedIncident.count(later.keys()) + " of " + RecordedIncident.count(earlier.keys())
-                                + " keys"))
-                .findFirst();
+        detector.add(moment);
     }
 
     synchronized void see(Flush flush) {
@@ -139,7 +104,7 @@ final class Incidents {
 
     /** Whether the moment before a loss has no name yet. Until it has one, retention would not keep it. */
     synchronized boolean hasUnnamed() {
-        return !losses.isEmpty();
+        return !losses.isEmpty() || detector.hasPendingLoss();
     }
 
     /**
@@ -152,16 +117,19 @@ final class Incidents {
         List<Flush> flushed;
         List<Loss> lost;
         synchronized (this) {
+            detector.reportIfEnded(now);
             boolean isDue = Stream.concat(
-                            flushes.stream().map(Flush::time), losses.stream().map(loss -> loss.incident.time()))
+                            flushes.stream().map(Flush::time), losses.stream().map(Loss::time))
                     .anyMatch(time -> Duration.between(time, now).abs().compareTo(GATHERING) > 0);
-            if (!isDue) {
+            if (!isDue
+                    || detector.hasPendingLoss()
+                    || losses.stream().anyMatch(loss -> awaitsWrites(loss, backup, now))) {
                 return;
             }
             flushed = List.copyOf(flushes);
             lost = List.copyOf(losses);
         }
-        boolean lostMost = lost.stream().anyMatch(loss -> loss.incident.lostMost());
+        boolean lostMost = lost.stream().anyMatch(Loss::lostMost);
         RecordedMoment beforeFlush = flushed.isEmpty() ? null : before(flushed, backup);
         if (beforeFlush != null) {
             long left = backup.lastBefore((moment, runs) -> true)
@@ -171,28 +139,80 @@ final class Incidents {
                     flushed.get(0).time,
                     flushed.stream().map(Flush::what).distinct().collect(Collectors.joining(". "))
                             + where(flushed, beforeFlush),
-                    lostMost || (left >= 0 && 2 * left < beforeFlush.keys()));
-            add(backup, flushed.get(0).command.toLowerCase(Locale.ROOT), beforeFlush, incident, warnings);
+                    lostMost || (left >= 0 && 2 * left < beforeFlush.keys()),
+                    LossCandidate.LAST);
+            String name = add(
+                    backup,
+                    MomentLog.nameOf("before-" + flushed.get(0).command.toLowerCase(Locale.ROOT), incident.time()),
+                    beforeFlush,
+                    incident);
+            warnings.accept(incident.what() + ", seen at " + incident.time()
+                    + advice(LossCandidate.LAST, name, beforeFlush) + expiryNote(backup, name));
         } else if (!flushed.isEmpty()) {
             warnings.accept(flushed.get(0).what() + NO_MOMENT);
         }
         for (Loss loss : lost) {
-            RecordedMoment withKeys = backup.lastBefore(
-                            (moment, runs) -> !moment.time().isAfter(loss.withKeys.time()))
-                    .orElse(null);
-            boolean isCoveredByFlush = beforeFlush != null
-                    && withKeys != null
-                    && beforeFlush.keys() >= withKeys.keys() - withKeys.keys() / 10;
-            if (withKeys != null && !isCoveredByFlush) {
-                add(backup, "loss", withKeys, loss.incident, warnings);
-            } else if (withKeys == null) {
-                warnings.accept(loss.incident.what() + NO_MOMENT);
-            }
+            nameMomentsBefore(loss, beforeFlush, backup, warnings);
         }
         synchronized (this) {
             flushes.subList(0, flushed.size()).clear();
             losses.subList(0, lost.size()).clear();
         }
+    }
+
+    /** Whether the moment before a loss may still become sound. A recorder lags behind the moments under load. */
+    private static boolean awaitsWrites(Loss loss, BackupFolder backup, Instant now) {
+        return backup.latestTime().filter(loss.latest().time()::isAfter).isPresent()
+                && Duration.between(loss.time(), now).abs().compareTo(MomentLimits.LONGEST_DELAY) < 0;
+    }
+
+    private static void nameMomentsBefore(
+            Loss loss, @Nullable RecordedMoment beforeFlush, BackupFolder backup, Consumer<String> warnings)
+            throws IOException {
+        Map<LossCandidate, RecordedMoment> candidates = candidatesOf(loss, backup);
+        if (candidates.isEmpty()) {
+            warnings.accept(loss.what() + NO_MOMENT);
+        }
+        // The moment before a flush is more precise than one with about as many keys.
+        candidates
+                .values()
+                .removeIf(moment -> beforeFlush != null && beforeFlush.keys() >= moment.keys() - moment.keys() / 10);
+        LossCandidate preferred = loss.isSudden() ? LossCandidate.LAST : LossCandidate.EARLIEST;
+        String firstName = null;
+        StringBuilder text = new StringBuilder(loss.what() + ", seen at " + loss.time());
+        for (Map.Entry<LossCandidate, RecordedMoment> entry : candidates.entrySet()) {
+            RecordedIncident incident = new RecordedIncident(loss.time(), loss.what(), loss.lostMost(), entry.getKey());
+            String wanted = MomentLog.nameOf(RecordedIncident.BEFORE_LOSS, loss.time())
+                    + (entry.getKey() == preferred ? "" : "-" + incident.candidateWord());
+            String name = add(backup, wanted, entry.getValue(), incident);
+            text.append(advice(entry.getKey(), name, entry.getValue()));
+            firstName = firstName == null ? name : firstName;
+        }
+        if (firstName != null) {
+            warnings.accept(text + expiryNote(backup, firstName));
+        }
+    }
+
+    /** The sound moments to name, the preferred one first. */
+    private static Map<LossCandidate, RecordedMoment> candidatesOf(Loss loss, BackupFolder backup) throws IOException {
+        Map<LossCandidate, RecordedMoment> candidates = new EnumMap<>(LossCandidate.class);
+        RecordedMoment latest = backup.momentOrEarlier(
+                        loss.latest().time(), loss.latest().keys())
+                .orElse(null);
+        if (latest == null) {
+            return candidates;
+        }
+        candidates.put(loss.isSudden() ? LossCandidate.LAST : LossCandidate.LATEST, latest);
+        KeyCounts.Sample earliest = loss.earliest();
+        if (earliest != null) {
+            backup.momentOrEarlier(earliest.time(), earliest.keys())
+                    .or(() -> backup.periods().stream()
+                            .map(BackupFolder.Period::first)
+                            .findFirst()) // it has expired
+                    .filter(moment -> !moment.equals(latest))
+                    .ifPresent(moment -> candidates.put(LossCandidate.EARLIEST, moment));
+        }
+        return candidates;
     }
 
     /** Empty for a source of one shard. */
@@ -234,27 +254,47 @@ final class Incidents {
                 .allMatch(i -> moment.shards().get(i).position().offset() <= flush.before.offset());
     }
 
-    private static void add(
-            BackupFolder backup,
-            String kind,
-            RecordedMoment moment,
-            RecordedIncident incident,
-            Consumer<String> warnings)
+    /** Stores a moment unless an earlier attempt has, and returns its name. That gets a number if the wanted one is taken. */
+    private static String add(BackupFolder backup, String wanted, RecordedMoment moment, RecordedIncident incident)
             throws IOException {
-        String name = MomentLog.nameOf("before-" + kind, incident.time());
-        if (!backup.hasName(name)) {
-            MomentLog.addNamed(backup.folder(), name, moment, incident);
+        BackupFolder current = reopen(backup);
+        for (BackupFolder.Named stored : current.named()) {
+            if (incident.equals(stored.incident())) {
+                return stored.name();
+            }
         }
-        String unpinned = backup.named().stream()
-                .filter(other -> incident.lostMost()
-                        && other.isPinned()
-                        && other.moment().keys() > moment.keys())
-                .map(other -> ". It expires with --keep, because " + other.name()
-                        + " has more keys and is pinned. To pin this one instead, run backup --release " + other.name())
-                .findFirst()
+        String name = wanted;
+        for (int number = 2; current.hasName(name); number++) {
+            name = wanted + "-" + number;
+        }
+        MomentLog.addNamed(backup.folder(), name, moment, incident);
+        return name;
+    }
+
+    private static String advice(LossCandidate candidate, String name, RecordedMoment moment) {
+        String subject = switch (candidate) {
+            case LAST, PEAK -> "The moment before that";
+            case EARLIEST -> "It is not known when the loss began. The earliest candidate, " + moment.time() + ",";
+            case LATEST -> "The latest candidate, " + moment.time() + ",";
+        };
+        return ". " + subject + " has " + (moment.keys() < 0 ? "the" : RecordedIncident.count(moment.keys()))
+                + " keys: restore it with --until " + name;
+    }
+
+    /** Empty unless a larger loss is pinned in place of this one. */
+    private static String expiryNote(BackupFolder backup, String name) throws IOException {
+        return Retention.pinnedInsteadOf(reopen(backup), name)
+                .map(other -> ". It expires with --keep, because " + other
+                        + " has more keys and is pinned. To pin this one instead, run backup --release " + other)
                 .orElse("");
-        warnings.accept(incident.what() + ", seen at " + incident.time() + ". The moment before that has "
-                + (moment.keys() < 0 ? "the keys" : RecordedIncident.count(moment.keys()) + " keys")
-                + ": restore it with --until " + name + unpinned);
+    }
+
+    /** The backup warns of an {@link IOException}, and tries again. */
+    private static BackupFolder reopen(BackupFolder backup) throws IOException {
+        try {
+            return backup.reopen();
+        } catch (OperatorNeededException e) {
+            throw new IOException(e.getMessage(), e);
+        }
     }
 }

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.archive;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.sync.LossCandidate;
 import dev.lockstep.sync.internal.file.FuzzTarget;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.topology.SlotRange;
@@ -56,7 +57,11 @@ final class FolderFuzz {
             try (MadeBackup made = new MadeBackup(folder.resolve("new"), MadeBackup.START, null, 2)) {
                 made.shard(0).snapshot("a").write("SET", "key", "1");
                 made.shard(1).snapshot("b");
-                MomentLog.addNamed(made.folder, "marked", made.moment(), new RecordedIncident(made.now, "Lost", true));
+                MomentLog.addNamed(
+                        made.folder,
+                        "marked",
+                        made.moment(),
+                        new RecordedIncident(made.now, "Lost", true, LossCandidate.LAST));
                 made.closeFiles();
                 made.shard(0).write("SET", "key", "2").write("DEL", "key");
                 made.moment();

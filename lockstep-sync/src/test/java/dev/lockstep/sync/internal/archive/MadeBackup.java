@@ -134,16 +134,25 @@ public final class MadeBackup implements AutoCloseable {
         return shards.get(number);
     }
 
+    public int shardCount() {
+        return shards.size();
+    }
+
     /** Takes a moment, a second after the last. */
     public RecordedMoment moment() throws IOException {
+        RecordedMoment moment = unwrittenMoment();
+        log.add(moment);
+        return moment;
+    }
+
+    /** As {@link #moment}, but the folder does not get it. */
+    public RecordedMoment unwrittenMoment() {
         now = now.plusSeconds(1);
-        RecordedMoment moment = new RecordedMoment(
+        return new RecordedMoment(
                 now,
                 shards.stream()
                         .map(one -> new RecordedMoment.Part(new Position(one.history, one.offset), one.slots, one.keys))
                         .toList());
-        log.add(moment);
-        return moment;
     }
 
     public void closeFiles() throws IOException {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.lockstep.sync.Backup;
 import dev.lockstep.sync.FileCheck;
 import dev.lockstep.sync.LoadListener;
+import dev.lockstep.sync.LossCandidate;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -79,7 +80,8 @@ class RetentionTest {
             try (MadeBackup made = new MadeBackup(folder, day(day++))) {
                 made.shard(0).history = name;
                 made.shard(0).snapshot(name).keys = keys.get(name);
-                MomentLog.addNamed(folder, name, made.moment(), new RecordedIncident(made.now, "Lost", true));
+                MomentLog.addNamed(
+                        folder, name, made.moment(), new RecordedIncident(made.now, "Lost", true, LossCandidate.LAST));
                 made.stop();
             }
         }

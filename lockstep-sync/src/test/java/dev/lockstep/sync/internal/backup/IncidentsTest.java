@@ -1,10 +1,15 @@
 package dev.lockstep.sync.internal.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
 
+import dev.lockstep.sync.Backup;
+import dev.lockstep.sync.BackupListing;
+import dev.lockstep.sync.LossCandidate;
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.MadeBackup;
 import dev.lockstep.sync.internal.archive.RecordedMoment;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -12,6 +17,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -87,7 +93,7 @@ class IncidentsTest {
 
             assertThat(name(incidents))
                     .singleElement()
-                    .matches(one -> one.moment().keys() == 995);
+                    .matches(one -> one.moment().keys() == 1_000);
         }
     }
 
@@ -96,7 +102,7 @@ class IncidentsTest {
         try (MadeBackup made = new MadeBackup(folder, MadeBackup.START)) {
             Incidents incidents = new Incidents(BackupFolder.open(folder));
             made.shard(0).snapshot("a");
-            for (int keys : List.of(9_000, 1_000, 0)) {
+            for (int keys : List.of(9_000, 1_000, 1_000, 0)) {
                 made.shard(0).keys = keys;
                 incidents.see(made.moment());
                 name(incidents);
@@ -135,5 +141,121 @@ class IncidentsTest {
         assertThat(warnings).singleElement().asString().contains("come back with 0 of 3 keys");
         assertThat(MadeBackup.data(MadeBackup.choice(folder).named("before-loss-20260115T100001Z", 0)))
                 .endsWith("night0;");
+    }
+
+    private void count(MadeBackup made, Incidents incidents, IntStream counts) throws IOException {
+        for (int keys : counts.toArray()) {
+            made.shard(0).keys = keys;
+            incidents.see(made.moment());
+        }
+    }
+
+    @Test
+    void aSlowLossHasTwoCandidatesAndDoesNotDisplaceThePinOfASuddenOne() throws Exception {
+        try (MadeBackup made = new MadeBackup(folder, MadeBackup.START)) {
+            Incidents incidents = new Incidents(BackupFolder.open(folder));
+            made.shard(0).snapshot("slow");
+            count(made, incidents, IntStream.range(-10, 600).map(second -> 10_000 - 10 * Math.max(0, second)));
+            made.shard(0).write("SET", "key", "1").snapshot("sudden");
+            count(made, incidents, IntStream.range(0, 2_000).map(second -> second < 1_999 ? 4_000 : 0));
+            name(incidents);
+            made.stop();
+        }
+        for (int month = 1; month <= 3; month++) {
+            MadeBackup.night(folder, MadeBackup.START.plus(Duration.ofDays(30L * month)), null, "month" + month);
+        }
+
+        List<BackupListing.Incident> listed = BackupListing.of(folder).incidents();
+        assertThat(listed)
+                .allMatch(BackupListing.Incident::pinned)
+                .extracting(BackupListing.Incident::candidate, BackupListing.Incident::keys)
+                .containsExactly(
+                        tuple(LossCandidate.EARLIEST, 10_000L),
+                        tuple(LossCandidate.LATEST, 9_000L),
+                        tuple(LossCandidate.LAST, 4_000L));
+        assertThat(MadeBackup.choice(folder)
+                        .named(listed.get(0).moment(), 0)
+                        .warnings()
+                        .toString())
+                .contains("earliest candidate", listed.get(1).moment(), "9,000 keys");
+        assertThat(MadeBackup.data(MadeBackup.choice(folder).named(listed.get(2).moment(), 0)))
+                .endsWith("sudden;");
+
+        Backup.release(folder, listed.get(1).moment());
+        assertThat(BackupListing.of(folder).incidents())
+                .extracting(BackupListing.Incident::pinned)
+                .containsExactly(false, false, true);
+    }
+
+    @Test
+    void aDeletionInStagesAlsoNamesTheMomentBeforeTheFirst() throws Exception {
+        try (MadeBackup made = new MadeBackup(folder, MadeBackup.START)) {
+            Incidents incidents = new Incidents(BackupFolder.open(folder));
+            made.shard(0).snapshot("a");
+            count(
+                    made,
+                    incidents,
+                    IntStream.of(1_020, 1_000, 600, 0)
+                            .flatMap(keys -> IntStream.generate(() -> keys).limit(60)));
+
+            assertThat(name(incidents))
+                    .allMatch(BackupFolder.Named::isPinned)
+                    .extracting(BackupFolder.Named::name, one -> one.moment().time())
+                    .containsExactly(
+                            tuple("before-loss-20260105T100301Z-earliest", MadeBackup.START.plusSeconds(120)),
+                            tuple("before-loss-20260105T100301Z", MadeBackup.START.plusSeconds(180)));
+        }
+    }
+
+    @Test
+    void twoLossesInOneSecondOfAClockThatWasSetBackGetTheirOwnNames() throws Exception {
+        try (MadeBackup made = new MadeBackup(folder, MadeBackup.START)) {
+            Incidents incidents = new Incidents(BackupFolder.open(folder));
+            made.shard(0).snapshot("a");
+            count(made, incidents, IntStream.of(1_000, 0));
+            made.now = MadeBackup.START;
+            count(made, incidents, IntStream.of(2_000, 0));
+
+            assertThat(name(incidents))
+                    .extracting(BackupFolder.Named::name, one -> one.moment().keys())
+                    .containsExactlyInAnyOrder(
+                            tuple("before-loss-20260105T100002Z", 1_000L),
+                            tuple("before-loss-20260105T100002Z-2", 2_000L));
+        }
+    }
+
+    @Test
+    void aNameWaitsForTheWritesOfItsMoment() throws Exception {
+        try (MadeBackup made = new MadeBackup(folder, MadeBackup.START)) {
+            Incidents incidents = new Incidents(BackupFolder.open(folder));
+            MadeBackup.Shard shard = made.shard(0).snapshot("a");
+            count(made, incidents, IntStream.of(1_000));
+            shard.offset = CommandWords.of("SET", "key", "late").bytes();
+            count(made, incidents, IntStream.of(1_000, 0));
+            incidents.nameMomentsBefore(BackupFolder.open(folder), made.now.plusSeconds(10), warnings::add);
+            shard.offset = 0;
+            shard.write("SET", "key", "late");
+            String name = name(incidents).get(0).name();
+
+            assertThat(MadeBackup.data(MadeBackup.choice(folder).named(name, 0)))
+                    .endsWith("a late;");
+        }
+    }
+
+    @Test
+    void aNewProcessKnowsAPeakInTheMiddleOfAnOldFile() throws Exception {
+        try (MadeBackup made = new MadeBackup(folder, MadeBackup.START)) {
+            Incidents killed = new Incidents(BackupFolder.open(folder));
+            made.shard(0).snapshot("a");
+            count(made, killed, IntStream.range(-300, 300).map(second -> 1_000 - Math.abs(second)));
+            made.now = made.now.plus(Duration.ofHours(3));
+            count(made, killed, IntStream.of(510));
+            Incidents incidents = new Incidents(BackupFolder.open(folder));
+            count(made, incidents, IntStream.of(490));
+
+            assertThat(name(incidents))
+                    .extracting(one -> one.incident().what())
+                    .containsExactly("The source has only 490 of 1,000 keys", "The source has only 490 of 1,000 keys");
+        }
     }
 }

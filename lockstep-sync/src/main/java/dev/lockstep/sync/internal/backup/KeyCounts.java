@@ -1,0 +1,144 @@
+package dev.lockstep.sync.internal.backup;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** A time series of a source's key count, with the searches that find where a drop began. Samples are addressed by index. Not thread-safe. */
+final class KeyCounts {
+    /** Consecutive moments that are further apart have a gap between them. */
+    private static final long MAX_INTERVAL_MILLIS = 2_000;
+
+    /** @param elapsedMillis since the first sample. It grows even if the clock is set back */
+    record Sample(long epochMillis, long elapsedMillis, long keys) {
+        Instant time() {
+            return Instant.ofEpochMilli(epochMillis);
+        }
+    }
+
+    /** A drop that begins at the sample {@code from}. */
+    record Drop(int from, long millis, long keys) {
+        double keysPerMilli() {
+            return (double) keys / millis;
+        }
+    }
+
+    private final List<Sample> samples = new ArrayList<>();
+
+    void add(Instant time, long keys) {
+        long now = time.toEpochMilli();
+        long elapsed = samples.isEmpty() ? 0 : get(last()).elapsedMillis + Math.max(1, now - get(last()).epochMillis);
+        samples.add(new Sample(now, elapsed, keys));
+    }
+
+    void removeBefore(int index) {
+        samples.subList(0, index).clear();
+    }
+
+    int last() {
+        return samples.size() - 1;
+    }
+
+    Sample get(int index) {
+        return samples.get(index);
+    }
+
+    long keys(int index) {
+        return get(index).keys;
+    }
+
+    long millisBetween(int from, int to) {
+        return get(to).elapsedMillis - get(from).elapsedMillis;
+    }
+
+    /** The first sample that is at most this long before another. */
+    int firstWithin(long millis, int before) {
+        int first = before;
+        while (first > 0 && millisBetween(first - 1, before) <= millis) {
+            first--;
+        }
+        return first;
+    }
+
+    /** The last sample with the highest count, both bounds included. */
+    int peak(int from, int to) {
+        int peak = from;
+        for (int i = from; i <= to; i++) {
+            peak = keys(i) >= keys(peak) ? i : peak;
+        }
+        return peak;
+    }
+
+    /** The last sample up to {@code to} that has so many keys; {@code from} if no later one has. */
+    int lastWithAtLeast(long keys, int from, int to) {
+        int last = to;
+        while (last > from && keys(last) < keys) {
+            last--;
+        }
+        return last;
+    }
+
+    /**
+     * The shortest drop by {@code minKeys} that ends between two samples; null if there is none within {@code maxDuration}. A drop between
+     * consecutive samples counts however long it took, because there is no moment within it.
+     */
+    @Nullable
+    Drop shortestDrop(long minKeys, Duration maxDuration, int minStart, int minEnd, int maxEnd) {
+        Drop shortest = null;
+        for (int to = minEnd; to <= maxEnd; to++) {
+            int first = Math.max(minStart, Math.min(to - 1, firstWithin(maxDuration.toMillis(), to)));
+            int from = lastWithAtLeast(keys(to) + minKeys, first, to - 1);
+            Drop drop = new Drop(from, millisBetween(from, to), keys(from) - keys(to));
+            if (drop.keys >= minKeys && (shortest == null || drop.millis < shortest.millis)) {
+                shortest = drop;
+            }
+        }
+        return shortest;
+    }
+
+    /** Follows a drop backwards from a sample within it, for as long as it exceeds a rate on average. */
+    int startOfDrop(int within, double minKeysPerMilli, long maxPauseMillis, int minStart) {
+        int start = within;
+        for (int i = within - 1; i >= minStart && millisBetween(i, start) <= maxPauseMillis; i--) {
+            if (keys(i) - keys(start) > minKeysPerMilli * millisBetween(i, start)) {
+                start = i;
+            }
+        }
+        return start;
+    }
+
+    /** The sample before the visible start of a drop, if the count was changing: that may hide the first deletions. */
+    int beforeHiddenDeletions(int start, int minStart) {
+        if (start == minStart || millisBetween(start - 1, start + 1) > 2 * MAX_INTERVAL_MILLIS) {
+            return start;
+        }
+        boolean wasConstant = samples.subList(Math.max(minStart, start - 3), start).stream()
+                .allMatch(sample -> sample.keys == keys(start));
+        return wasConstant || !hasMostKeysOf(start - 1, start) ? start : start - 1;
+    }
+
+    /** Where a drop from a peak may have begun. New keys can outnumber the first deletions, so this precedes recent rises. */
+    int beforeHiddenDecline(int peak, long marginMillis, int minStart) {
+        int start = peak;
+        for (int i = peak - 1; i >= minStart && millisBetween(i, peak) <= marginMillis && hasMostKeysOf(i, peak); i--) {
+            start = keys(i) == keys(i + 1) ? start : i;
+        }
+        return start;
+    }
+
+    /** Keeps a safety margin from reaching back before a bulk load. */
+    private boolean hasMostKeysOf(int earlier, int later) {
+        return keys(earlier) >= 0.9 * keys(later);
+    }
+
+    /** Whether the count fell evenly between two samples, and at the same rate before them. */
+    boolean continuesDecline(int from, int to) {
+        long halfMillis = millisBetween(from, to) / 2;
+        long lost = keys(from) - keys(to);
+        long lostBefore = keys(firstWithin(halfMillis, from)) - keys(from);
+        long lostInSecondHalf = keys(firstWithin(halfMillis, to)) - keys(to);
+        return Math.abs(lostBefore - lost / 2) < lost / 10 && Math.abs(lostInSecondHalf - lost / 2) < lost / 10;
+    }
+}
