@@ -79,8 +79,7 @@ final class Incidents {
                 latest.minus(FULL_REPLAY),
                 REPLAY_STRIDE,
                 moment -> detector.replay(moment, lastLoss));
-        losses.removeIf(
-                loss -> named.stream().anyMatch(incident -> !incident.time().isBefore(loss.time())));
+        losses.removeIf(loss -> named.stream().anyMatch(incident -> loss.isCoveredBy(incident.time())));
     }
 
     /** Call this for each moment by the clock. */

@@ -50,7 +50,13 @@ final class LossDetector {
             boolean lostMost,
             boolean isSudden,
             Sample latest,
-            @Nullable Sample earliest) {}
+            @Nullable Sample earliest) {
+
+        /** Whether an incident of an earlier process covers it. A replay sees a shard's restart later: at its first sound moment. */
+        boolean isCoveredBy(Instant incident) {
+            return lostMost ? !incident.isBefore(time) : incident.isAfter(latest.time());
+        }
+    }
 
     /**
      * @param crossing the first sample below half of the peak

@@ -177,7 +177,7 @@ class DrawnLossesTest {
         public void start() {
             Instant until = reportedUntil;
             detector = new LossDetector(loss -> {
-                if (losses.stream().allMatch(known -> known.time().isBefore(loss.time()))) {
+                if (losses.stream().noneMatch(known -> loss.isCoveredBy(known.time()))) {
                     losses.add(loss);
                     reportedUntil = loss.lostMost() ? loss.time() : reportedUntil;
                 }

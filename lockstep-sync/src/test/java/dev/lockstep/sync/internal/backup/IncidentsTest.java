@@ -258,4 +258,22 @@ class IncidentsTest {
                     .containsExactly("The source has only 490 of 1,000 keys", "The source has only 490 of 1,000 keys");
         }
     }
+
+    @Test
+    void aNewProcessDoesNotNameTheRestartOfAShardAgain() throws Exception {
+        try (MadeBackup made = new MadeBackup(folder, MadeBackup.START, null, 2)) {
+            Incidents killed = new Incidents(BackupFolder.open(folder));
+            made.shard(0).snapshot("a");
+            made.shard(1).snapshot("b").keys = 5_000;
+            count(made, killed, IntStream.of(1_000));
+            made.shard(0).history = "restarted";
+            count(made, killed, IntStream.of(0)); // before the new snapshot, so it is never sound
+            made.shard(0).offset = 100;
+            made.shard(0).snapshot("empty");
+            count(made, killed, IntStream.of(0));
+
+            assertThat(name(killed)).hasSize(1);
+            assertThat(name(new Incidents(BackupFolder.open(folder)))).hasSize(1);
+        }
+    }
 }
