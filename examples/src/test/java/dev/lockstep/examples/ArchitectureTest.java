@@ -88,7 +88,7 @@ class ArchitectureTest {
     private static final DescribedPredicate<JavaClass> DRILL_WORDS = wordsOf("dev.lockstep.drill");
     private static final String SYNC_API = "Sync SyncSettings SyncListener SyncProgress SyncException SyncMeters"
             + " Preflight Proof CutOver CutOverOrder CutOverListener OrderedCutOver Way Member Existing Verify VerifyListener VerifyProgress VerifyResult Difference Part"
-            + " Load LoadListener LoadResult Backup BackupListener BackupListing BackupState Restore FileCheck FolderCheck";
+            + " Load LoadListener LoadResult Backup BackupListener BackupListing LossCandidate BackupState Restore FileCheck FolderCheck";
 
     private static final Map<String, Runnable> RULES = rules();
 
