@@ -42,7 +42,7 @@ public final class Load {
 
     /** @param asOf a time in the past, if each key is to have as long to live as it had at that time */
     static Load of(LoadSource source, Deployment target, OptionalLong asOf) {
-        return of(source, target, new LoadOptions(asOf, true, false, false));
+        return of(source, target, new LoadOptions(asOf, true, false, false, false));
     }
 
     private static Load of(LoadSource source, Deployment target, LoadOptions loadOptions) {
@@ -84,7 +84,7 @@ public final class Load {
             return of(
                     LoadSource.at(paths),
                     target,
-                    new LoadOptions(OptionalLong.empty(), paths.size() == 1, false, false));
+                    new LoadOptions(OptionalLong.empty(), paths.size() == 1, false, false, false));
         }
     }
 
@@ -120,6 +120,14 @@ public final class Load {
      */
     public Load allowEviction(boolean allow) {
         return new Load(source, target, options, loadOptions.withEviction(allow), listener);
+    }
+
+    /**
+     * Goes on although the data will not fit into the target's {@code maxmemory}, and does not stop before the target is full. Its
+     * applications' writes may then be refused, or their keys evicted.
+     */
+    public Load ignoreTargetMemory(boolean ignore) {
+        return new Load(source, target, options, loadOptions.ignoringMemory(ignore), listener);
     }
 
     public Load listener(LoadListener events) {

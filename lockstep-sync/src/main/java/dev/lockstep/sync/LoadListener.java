@@ -26,4 +26,10 @@ public interface LoadListener {
 
     /** Something is left out or is worth a look. Each text comes once, and is in the result too. */
     default void warning(String text) {}
+
+    /** Called for each such key by the check, and by the load for those that the target gets meanwhile. A warning sums them up. */
+    default void kept(KeptKey key) {}
+
+    /** The check cannot tell whether the data fit into the target's memory. A warning says why. */
+    default void memoryUnknown() {}
 }

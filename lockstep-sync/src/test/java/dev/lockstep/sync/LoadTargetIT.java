@@ -365,7 +365,11 @@ class LoadTargetIT {
             assertThat((Long) at(cluster, "PTTL", "lost")).isBetween(1L, SOON);
             assertThat(at(cluster, "LRANGE", "jobs", "0", "-1")).isEqualTo(List.of("waiting"));
             assertThat(result.targetKeys()).isEqualTo(56);
-            assertThat(result.warnings()).singleElement().asString().startsWith("2 keys");
+            assertThat(result.warnings())
+                    .singleElement()
+                    .asString()
+                    .startsWith("2 keys")
+                    .contains("'had', 'written'");
         }
     }
 

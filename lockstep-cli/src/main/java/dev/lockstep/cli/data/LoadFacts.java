@@ -3,7 +3,6 @@ package dev.lockstep.cli.data;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.TypedSize;
-import dev.lockstep.sync.Load;
 import dev.lockstep.sync.LoadResult;
 import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
@@ -22,10 +21,11 @@ record LoadFacts(
         long expired,
         long targetKeys,
         List<String> damage,
-        List<String> warnings) {
+        List<String> warnings,
+        long kept,
+        boolean memoryUnknown) {
 
-    static LoadFacts run(Load load, Deployment target, boolean dryRun) throws InterruptedException {
-        LoadResult result = dryRun ? load.check() : load.run();
+    static LoadFacts of(LoadResult result, Deployment target, boolean dryRun, LoadProgress progress) {
         return new LoadFacts(
                 1,
                 result.files().stream().map(Path::toString).toList(),
@@ -37,7 +37,9 @@ record LoadFacts(
                 result.expired(),
                 result.targetKeys(),
                 result.damage(),
-                result.warnings());
+                result.warnings(),
+                progress.keptKeys(),
+                dryRun && progress.isMemoryUnknown());
     }
 
     ExitCode exitCode() {
@@ -50,7 +52,10 @@ record LoadFacts(
         String what =
                 String.format(Locale.ROOT, "%,d keys and %,d commands (%s)", keys, commands, TypedSize.text(bytes));
         if (!loaded) {
-            output.line("The files have " + what + ". Nothing that was checked stands in the way of a load.");
+            output.line("The files have " + what
+                    + (memoryUnknown
+                            ? ". It is not known whether they fit into the target's memory; see the warning."
+                            : ". Nothing that was checked stands in the way of a load."));
             return;
         }
         output.line(String.format(

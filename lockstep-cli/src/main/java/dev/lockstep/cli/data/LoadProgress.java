@@ -2,16 +2,21 @@ package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.TypedSize;
+import dev.lockstep.sync.KeptKey;
 import dev.lockstep.sync.LoadListener;
 import dev.lockstep.sync.SyncProgress.Phase;
 import java.time.Duration;
+import java.util.function.Consumer;
 import org.slf4j.event.Level;
 
-/** Prints the progress and the warnings of a load on stderr. */
+/** Prints the progress and the warnings of a load on stderr, and collects what its result lacks. */
 final class LoadProgress implements LoadListener {
     private final Output output;
     private final long interval;
     private long shownAt = System.nanoTime();
+    private Consumer<KeptKey> onKept = key -> {};
+    private long keptKeys;
+    private boolean memoryUnknown;
 
     LoadProgress(Output output, Duration interval) {
         this.output = output;
@@ -34,5 +39,28 @@ final class LoadProgress implements LoadListener {
     @Override
     public void warning(String text) {
         output.event(Level.WARN, text);
+    }
+
+    @Override
+    public void kept(KeptKey key) {
+        keptKeys++;
+        onKept.accept(key);
+    }
+
+    @Override
+    public void memoryUnknown() {
+        memoryUnknown = true;
+    }
+
+    void onKept(Consumer<KeptKey> consumer) {
+        onKept = consumer;
+    }
+
+    long keptKeys() {
+        return keptKeys;
+    }
+
+    boolean isMemoryUnknown() {
+        return memoryUnknown;
     }
 }

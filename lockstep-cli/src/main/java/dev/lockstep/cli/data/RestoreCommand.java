@@ -56,6 +56,8 @@ public final class RestoreCommand implements Callable<Integer> {
             "--lose",
             "--salvage",
             "--allow-eviction",
+            "--ignore-target-memory",
+            "--kept-keys",
             "--dry-run");
 
     /** The values of {@code --expiry}. */
@@ -144,11 +146,8 @@ public final class RestoreCommand implements Callable<Integer> {
             order = 13)
     private boolean salvage;
 
-    @Option(
-            names = "--allow-eviction",
-            description = "Accept a target that evicts keys while it is filled. Default: that fails the restore.",
-            order = 13)
-    private boolean allowEviction;
+    @Mixin
+    private final LoadTargetOptions loadOptions = new LoadTargetOptions();
 
     @Option(names = "--dry-run", description = "Check the files and the target, and change no data.", order = 14)
     private boolean dryRun;
@@ -196,10 +195,9 @@ public final class RestoreCommand implements Callable<Integer> {
                         .keysPerSecond(rate.keys())
                         .bytesPerSecond(rate.bytes())
                         .lose(lose))
-                .salvage(salvage)
-                .allowEviction(allowEviction)
-                .listener(progress));
-        return RestoreFacts.of(moment, LoadFacts.run(load, target, dryRun), List.of());
+                .salvage(salvage));
+        return RestoreFacts.of(
+                moment, loadOptions.run(load, target, existing == Existing.KEEP, dryRun, progress, common), List.of());
     }
 
     private RestoreFacts write(Path folders, LoadProgress progress) throws InterruptedException {

@@ -199,12 +199,8 @@ public final class SyncCommand implements Callable<Integer> {
             order = 18)
     private boolean salvage;
 
-    @Option(
-            names = "--allow-eviction",
-            description =
-                    "For files: accept a target that evicts keys while it is filled. Default: that fails the load.",
-            order = 18)
-    private boolean allowEviction;
+    @Mixin
+    private final LoadTargetOptions loadOptions = new LoadTargetOptions();
 
     @Option(
             names = "--dry-run",
@@ -278,7 +274,9 @@ public final class SyncCommand implements Callable<Integer> {
         if (!pair.files().isEmpty()) {
             return load(output);
         }
-        common.refuse(List.of("--salvage", "--allow-eviction"), "a deployment; it is for --from file:PATH");
+        common.refuse(
+                List.of("--salvage", "--allow-eviction", "--ignore-target-memory", "--kept-keys"),
+                "a deployment; it is for --from file:PATH");
         if (existing == Existing.KEEP) {
             throw common.misuse("--existing keep is for --from file:PATH and for restore: a copy that follows"
                     + " its source must be the only writer of its keys. Choose fail or replace");
@@ -316,11 +314,10 @@ public final class SyncCommand implements Callable<Integer> {
         Load load = common.checked(() -> Load.from(pair.files().toArray(Path[]::new))
                 .to(pair.to())
                 .with(this::settings)
-                .salvage(salvage)
-                .allowEviction(allowEviction));
+                .salvage(salvage));
         LoadProgress progress = new LoadProgress(output, serviceOptions.interval());
         return StopSignal.run(ExitCode.INTERRUPTED, () -> {
-            LoadFacts facts = LoadFacts.run(load.listener(progress), pair.to(), dryRun);
+            LoadFacts facts = loadOptions.run(load, pair.to(), existing == Existing.KEEP, dryRun, progress, common);
             output.result(facts, facts::print);
             return facts.exitCode();
         });

@@ -8,6 +8,7 @@ import dev.lockstep.cli.Released;
 import dev.lockstep.cli.Run;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.BackupState;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -15,7 +16,9 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -243,5 +246,73 @@ class BackupCommandIT {
                         .flatMap(BackupState::latest)
                         .filter(later::isBefore)
                         .isPresent());
+    }
+
+    private static void enqueue(LocalServer server, int jobs, String data) {
+        server.command(
+                "EVAL",
+                "for i = 1, ARGV[1] do local id = redis.call('INCR', 'bull:mail:id')"
+                        + " redis.call('HSET', 'bull:mail:' .. id, 'data', ARGV[2]) redis.call('LPUSH', 'bull:mail:wait', id) end",
+                "0",
+                "" + jobs,
+                data);
+    }
+
+    private static List<Object> work(LocalServer server, String queue) {
+        return Stream.generate(() -> server.command("RPOP", queue + "wait"))
+                .takeWhile(Objects::nonNull)
+                .map(id -> server.command("HGET", queue + id, "data"))
+                .toList();
+    }
+
+    @Test
+    void theGuidesRecipeBringsAQueueBackBesideItsProducer() throws IOException {
+        try (LocalDeployment source = source()) {
+            LocalServer server = source.primary();
+            String uri = source.uri() + SLOW;
+            String folder = temp.resolve("backup").toString();
+            Path list = temp.resolve("kept.tsv");
+            enqueue(server, 1_000, "before");
+            server.command("MSET", "price", "old", "tab\there", "old");
+            Run.of("backup", "--from", uri, "--dir", folder, "--once");
+            server.command("FLUSHALL");
+            enqueue(server, 1, "after");
+            server.command("SET", "tab\there", "new");
+            Map<String, String> ours = Map.of(
+                    "/var/backups/redis",
+                    folder,
+                    "redis://10.0.0.1:6379",
+                    uri,
+                    "kept.tsv",
+                    list.toString(),
+                    "$MOMENT",
+                    BackupState.of(Path.of(folder)).latest().orElseThrow().toString());
+
+            List<Run> runs = Files.readAllLines(Path.of("../docs/backup.md")).stream()
+                    .filter(line -> line.startsWith("lockstep restore") && line.contains("$MOMENT"))
+                    .map(line -> Run.of(Stream.of(line.replaceAll("['\"]", "").split(" ", -1))
+                            .skip(1)
+                            .map(word -> ours.getOrDefault(word, word))
+                            .toArray(String[]::new)))
+                    .toList();
+
+            assertThat(runs)
+                    .hasSize(3)
+                    .allSatisfy(run -> assertThat(run.code()).as(run.err()).isZero());
+            assertThat(runs.get(0).err())
+                    .containsSubsequence("4 keys", "list: 'bull:mail:wait'", "hash:", "counter: 'bull:mail:id'");
+            List<String> lines = Files.readAllLines(list);
+            assertThat(lines.subList(1, 3)).containsOnly("list\t0\tbull:mail:wait", "hash\t0\tbull:mail:1");
+            assertThat(lines.subList(3, lines.size()))
+                    .containsOnly("counter\t0\tbull:mail:id", "string\t0\ttab\\x09here");
+            assertThat(work(server, "restored:mail:")).hasSize(1_000).containsOnly("before");
+            assertThat(work(server, "bull:mail:")).containsExactly("after");
+            assertThat(server.command("GET", "price")).isEqualTo("old");
+
+            Run overwriting = Run.of(
+                    "restore", folder, "--to", uri, "--existing=keep", "--kept-keys", folder + "/lockstep-backup");
+            assertThat(overwriting.err()).contains("would overwrite");
+            assertThat(overwriting.code()).isEqualTo(2);
+        }
     }
 }

@@ -52,10 +52,15 @@ public final class LargeValues {
     private final Selection selection;
     private final Map<TargetNode, Long> limits = new HashMap<>();
     private final Set<TargetNode> hidingTheirLimit = new HashSet<>();
+    private @Nullable WriteAdmission admission;
 
     public LargeValues(SlotRouting route, Selection selection) {
         this.selection = selection;
         this.route = route;
+    }
+
+    void admitBy(WriteAdmission guard) {
+        admission = guard;
     }
 
     /** A temporary key. Its two slots differ if a mapping renames the key. */
@@ -173,13 +178,16 @@ public final class LargeValues {
         }
     }
 
-    private static void build(TargetNode primary, byte[] part, Conversion value, long limit)
+    private void build(TargetNode primary, byte[] part, Conversion value, long limit)
             throws IOException, RetryLaterException, InterruptedException {
         record Refused(CommandWords command, Reply reply) {}
         AtomicReference<@Nullable Refused> first = new AtomicReference<>();
         value.build(part, limit, words -> {
             if (first.get() != null) {
                 return;
+            }
+            if (admission != null && admission.watches(primary)) {
+                admission.admitCommand(primary, CommandWords.of(words.toArray(byte[][]::new)), primary::drain);
             }
             ByteBuf out = primary.link().buffer(256);
             Resp.header(out, '*', words.size());

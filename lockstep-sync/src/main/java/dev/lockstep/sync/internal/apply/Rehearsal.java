@@ -10,7 +10,7 @@ import java.io.IOException;
 public interface Rehearsal {
 
     /** A key of a snapshot. */
-    void value(int slot, byte[] key, Conversion value, long expireAt)
+    void value(int slot, int database, byte[] key, Conversion value, long expireAt)
             throws IOException, RetryLaterException, InterruptedException;
 
     /**
@@ -36,5 +36,5 @@ public interface Rehearsal {
     void command(int slot, int database, CommandWords words) throws RetryLaterException, InterruptedException;
 
     /** A command of the files that concerns several slots. */
-    void crossing(Effect.Across effect) throws RetryLaterException, InterruptedException;
+    void crossing(int database, Effect.Across effect) throws RetryLaterException, InterruptedException;
 }

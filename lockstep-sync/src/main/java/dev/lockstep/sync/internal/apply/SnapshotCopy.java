@@ -87,6 +87,7 @@ public final class SnapshotCopy {
     private LongUnaryOperator keyTimes = ExpiryGrace::graced;
     private @Nullable ProvisionalTimes fieldTimes;
     private @Nullable Rehearsal rehearsal;
+    private @Nullable WriteAdmission admission;
     private boolean timedFields;
     private Lock building = new ReentrantLock();
 
@@ -130,6 +131,11 @@ public final class SnapshotCopy {
     /** For snapshots that are copied side by side and may have keys in the same slot, which has only one temporary key. */
     public void buildLargeValuesUnder(Lock shared) {
         building = shared;
+    }
+
+    public void admitBy(WriteAdmission guard) {
+        admission = guard;
+        large.admitBy(guard);
     }
 
     /** Makes {@link #run} take all its decisions, and try the types of modules, but store no key. */
@@ -227,7 +233,15 @@ public final class SnapshotCopy {
         }
         ProvisionalTimes provisional = FieldGrace.concerns(value.type()) ? fieldTimes : null;
         Rehearsal instead = rehearsal;
+        boolean admitsWhole = admission == null
+                || !admission.watches(writer.primary())
+                || admission.admitValue(
+                        writer.primary(),
+                        key.length(),
+                        SnapshotKeys.conversion(splitter, target, losses),
+                        () -> writer.end(value.from()));
         if (provisional == null
+                && admitsWhole
                 && value.fits(stamp)
                 && (large.isOnePayload(writer.primary(), value.payloadLength())
                         || large.isWorthATry(writer.primary(), value.type()))) {
@@ -236,7 +250,7 @@ public final class SnapshotCopy {
             } else {
                 byte[] name = SnapshotKeys.copy(key);
                 boolean isPlain = expireAt < 0 && value.plain(SnapshotWriter.PLAIN_BYTES) != null;
-                instead.value(slot, name, SnapshotKeys.conversion(splitter, target, losses), expireAt);
+                instead.value(slot, database, name, SnapshotKeys.conversion(splitter, target, losses), expireAt);
                 instead.wholeKey(slot, database, name, isPlain, value.payloadLength());
             }
             return;
@@ -248,10 +262,10 @@ public final class SnapshotCopy {
             timedFields |= graced != conversion;
             conversion = graced;
         }
-        boolean isOnePayload = large.isOnePayload(writer.primary(), conversion.length());
+        boolean isOnePayload = admitsWhole && large.isOnePayload(writer.primary(), conversion.length());
         if (instead != null) {
             byte[] name = SnapshotKeys.copy(key);
-            instead.value(slot, name, conversion, expireAt);
+            instead.value(slot, database, name, conversion, expireAt);
             if (isOnePayload) {
                 instead.wholeKey(slot, database, name, false, conversion.length());
             } else {

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.apply;
 
+import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.rdb.Conversion;
@@ -24,6 +25,7 @@ import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.BiPredicate;
 import java.util.function.Consumer;
+import java.util.function.ObjLongConsumer;
 
 /** Reads the keys of a snapshot from its beginning, without copying them. */
 public final class SnapshotKeys {
@@ -49,10 +51,15 @@ public final class SnapshotKeys {
 
     /** Passes each key and its database to the consumer. */
     public void forEach(BiConsumer<Integer, ByteBuffer> present) throws IOException, InterruptedException {
+        forEachWithExpiry((key, expireAt) -> present.accept(key.database(), key.name()));
+    }
+
+    /** The time is negative for a key that does not expire. The name's buffer is reused. */
+    public void forEachWithExpiry(ObjLongConsumer<DatabaseKey> present) throws IOException, InterruptedException {
         RdbSplitter keys = walk();
         for (RdbSplitter.Item item = keys.next(); item != RdbSplitter.Item.END; item = keys.next()) {
             if (item == RdbSplitter.Item.KEY) {
-                present.accept(keys.db(), bytes(keys.key()));
+                present.accept(new DatabaseKey(keys.db(), bytes(keys.key())), keys.expireAt());
             }
         }
     }

@@ -159,7 +159,7 @@ public final class EffectDecision {
     }
 
     /** Whether a SORT reads keys that it does not name. */
-    static boolean readsUnnamedKeys(CommandWords sort) {
+    public static boolean readsUnnamedKeys(CommandWords sort) {
         for (int i = 2; i < sort.count(); i++) {
             if (sort.is(i, "LIMIT")) {
                 i += 2;

@@ -135,7 +135,8 @@ public final class SelectionDecision {
         return chosen.size() == keys.length ? Left.of(words) : unknown(command, words);
     }
 
-    private static Left some(ReplicatedCommand command, CommandWords words, int[] keys, IntPredicate taken) {
+    /** Keeps some of the independent keys of a command such as DEL or MSET. */
+    public static Left some(ReplicatedCommand command, CommandWords words, int[] keys, IntPredicate taken) {
         List<Integer> chosen = chosen(keys, taken);
         if (chosen.isEmpty()) {
             return NOTHING;

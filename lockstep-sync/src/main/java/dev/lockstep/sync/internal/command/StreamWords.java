@@ -1,12 +1,12 @@
 package dev.lockstep.sync.internal.command;
 
 /** Finds and removes the options of commands on streams. */
-final class StreamWords {
+public final class StreamWords {
 
     private StreamWords() {}
 
     /** The place of the entry's id in an XADD. */
-    static int id(CommandWords xadd) {
+    public static int id(CommandWords xadd) {
         int i = 2;
         for (int length = optionLength(xadd, i); length > 0; length = optionLength(xadd, i)) {
             i += length;
@@ -15,7 +15,7 @@ final class StreamWords {
     }
 
     /** The place of an option of an XADD or XTRIM; -1 if the command does not have it. */
-    static int option(CommandWords words, String name) {
+    public static int option(CommandWords words, String name) {
         int i = 2;
         while (i < words.count() && optionLength(words, i) > 0) {
             if (words.is(i, name)) {

@@ -104,6 +104,11 @@ public final class KeyHashes {
         }
     }
 
+    /** False once it has had to drop keys. */
+    public boolean isComplete() {
+        return parts == 1;
+    }
+
     private boolean isOfPart(long high) {
         return (high & (parts - 1)) == part;
     }

@@ -15,7 +15,7 @@ import java.util.List;
  * {TAG}:copy:N       only within one transaction       CrossSlots
  * {TAG}:part         a large value while it is built   LargeValues, in the database of the value
  * {TAG of 0}:parts   which of these there are          LargeValues
- * {TAG of 0}:trial   expires as it is written          ModuleTrial
+ * {TAG}:trial        expires as it is written          ModuleTrial, LimitedNode
  * {TAG of 0}:lanes   phase and position of each shard  TargetStore, for ShardRecordWriter
  *                    which keys, and from where        TargetStore
  *                    the register of named copies      CopyRegister, in the unnamed key
@@ -120,7 +120,11 @@ public record OwnKeys(String name) {
     }
 
     public String trial() {
-        return checkpoints(0) + ":trial";
+        return trial(0);
+    }
+
+    public String trial(int slot) {
+        return checkpoints(slot) + ":trial";
     }
 
     /** All that outlast a transaction in a target that is not sharded. */

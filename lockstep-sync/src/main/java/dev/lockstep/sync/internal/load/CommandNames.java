@@ -4,16 +4,23 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.SearchCommands;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 
-/** Asks the target for the true names of the commands that the source of the files had renamed. Confined to one thread. */
+/**
+ * Asks the target for the true names of the commands that the source of the files had renamed, and for the keys of modules'
+ * commands. Confined to one thread.
+ */
 final class CommandNames {
 
     /** Servers write these by themselves, always under their true names. So no other name is resolved to them. */
@@ -22,6 +29,9 @@ final class CommandNames {
 
     private final ServerConnection target;
     private final Map<String, String> trueNames = new HashMap<>();
+
+    /** The name and the number of words of commands whose only key is their first argument. */
+    private final Set<String> firstArgumentIsKey = new HashSet<>();
 
     CommandNames(ServerConnection target) {
         this.target = target;
@@ -52,6 +62,23 @@ final class CommandNames {
             }
         }
         return shared;
+    }
+
+    /** Empty for a command on a search index, and unless the target knows it as a command on keys. */
+    List<byte[]> keysOf(CommandWords words) throws RetryLaterException, InterruptedException {
+        if (SearchCommands.called(words) != null) {
+            return List.of();
+        }
+        String form = words.name() + " " + words.count();
+        if (firstArgumentIsKey.contains(form)) {
+            return List.of(words.bytes(1));
+        }
+        List<byte[]> keys =
+                target.askOrError(words.prefixedWith("COMMAND", "GETKEYS")).bulks();
+        if (keys.size() == 1 && Arrays.equals(keys.get(0), words.bytes(1))) {
+            firstArgumentIsKey.add(form);
+        }
+        return keys;
     }
 
     private String trueName(CommandWords words) throws RetryLaterException, InterruptedException {

@@ -70,7 +70,7 @@ final class Expiries {
         fields.seal();
     }
 
-    /** Call this before each attempt to load. */
+    /** Call this before each round of a load. */
     void begin() {
         expired.reset();
     }

@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Effect;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.memory.MemoryGuard;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.server.Reply;
@@ -40,6 +41,7 @@ final class FileCommands implements AutoCloseable {
     private final @Nullable Rehearsal rehearsal;
     private final boolean mayLackKeys;
     private final Lock temporaryKeys;
+    private final MemoryGuard guard;
     private final Map<TargetNode, SnapshotWriter> writers = new HashMap<>();
     private final Consumer<String> leftOut;
     private final Queue<Reply.Failure> failedScripts = new ConcurrentLinkedQueue<>();
@@ -49,6 +51,7 @@ final class FileCommands implements AutoCloseable {
         this.primaries = target.primaries();
         this.leftOut = target.context().leftOut();
         this.planner = planner;
+        this.guard = target.guard();
         this.rehearsal = target.rehearsal();
         this.mayLackKeys = target.mayLackKeys();
         this.temporaryKeys = target.temporaryKeys();
@@ -84,7 +87,7 @@ final class FileCommands implements AutoCloseable {
 
     private void cross(Plan.Step.Crossing crossing) throws RetryLaterException, InterruptedException {
         if (rehearsal != null) {
-            rehearsal.crossing(crossing.effect());
+            rehearsal.crossing(crossing.database(), crossing.effect());
             return;
         }
         end();
@@ -115,7 +118,7 @@ final class FileCommands implements AutoCloseable {
     void forward(Unit unit, int slot, int database, CommandWords words)
             throws RetryLaterException, InterruptedException {
         if (rehearsal == null) {
-            writer(slot).command(unit.from(), database, words);
+            admit(slot, database, words).command(unit.from(), database, words);
         } else {
             rehearsal.command(slot, database, words);
         }
@@ -125,7 +128,7 @@ final class FileCommands implements AutoCloseable {
     void script(Unit unit, int slot, int database, CommandWords words)
             throws RetryLaterException, InterruptedException {
         if (rehearsal == null) {
-            writer(slot).script(unit.from(), database, words, failedScripts::add);
+            admit(slot, database, words).script(unit.from(), database, words, failedScripts::add);
             warnOfFailedScripts();
         } else {
             rehearsal.command(slot, database, words);
@@ -136,6 +139,18 @@ final class FileCommands implements AutoCloseable {
         for (Reply.Failure failure = failedScripts.poll(); failure != null; failure = failedScripts.poll()) {
             leftOut.accept("A script failed at the target: " + failure.text());
         }
+    }
+
+    /** Returns the slot's writer, once the target has memory for the command. */
+    private SnapshotWriter admit(int slot, int database, CommandWords words)
+            throws RetryLaterException, InterruptedException {
+        SnapshotWriter writer = writer(slot);
+        TargetNode primary = primaries.of(slot);
+        if (guard.watches(primary)) {
+            guard.admitCommand(primary, words, () -> writer.end(commandOffset));
+            guard.admitGrowth(primary, database, words, () -> writer.end(commandOffset));
+        }
+        return writer;
     }
 
     private SnapshotWriter writer(int slot) {
@@ -170,7 +185,8 @@ final class FileCommands implements AutoCloseable {
         @Override
         public void commit(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException {
             for (TargetCommand command : commands) {
-                writer(slot).command(commandOffset, command.database(), command.words());
+                admit(slot, command.database(), command.words())
+                        .command(commandOffset, command.database(), command.words());
             }
         }
 

@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.file.DataFile;
 import dev.lockstep.sync.internal.file.SoundData;
 import dev.lockstep.sync.internal.file.SoundFile;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.memory.MemoryGuard;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetRefusedException;
@@ -33,7 +34,7 @@ final class FilePass {
      *
      * @param selection the keys that are taken from this server, and their names
      * @param rehearsal null to load
-     * @param kept null unless the target's keys are left alone
+     * @param filter null to replay all selected keys
      * @param mayLackKeys whether the target may evict keys meanwhile
      * @param temporaryKeys is held while a key exists whose name the files of another server may need too
      */
@@ -42,7 +43,8 @@ final class FilePass {
             CopyContext context,
             Selection selection,
             @Nullable TargetCheck rehearsal,
-            @Nullable KeptKeys kept,
+            @Nullable ReplayFilter filter,
+            MemoryGuard guard,
             boolean mayLackKeys,
             Lock temporaryKeys) {}
 
@@ -99,7 +101,7 @@ final class FilePass {
                 expiries.fields());
         long[] at = {file.snapshotEnd()};
         try (FileCommands commands = new FileCommands(target, planner)) {
-            ForeignWrites foreign = new ForeignWrites(target, commands, scripts);
+            ForeignWrites foreign = new ForeignWrites(target, commands, names, scripts);
             CommandWalk.run(file, (unit, index) -> {
                 try {
                     apply(unit, index, commands, foreign);
@@ -123,7 +125,12 @@ final class FilePass {
     private void apply(Unit unit, int index, FileCommands commands, ForeignWrites foreign)
             throws RetryLaterException, InterruptedException {
         CommandWords written = unit.command(index);
-        CommandWords words = names.resolved(written);
+        CommandWords resolved = names.resolved(written);
+        ReplayFilter filter = target.filter();
+        CommandWords words = filter == null ? resolved : filter.apply(unit.database(index), resolved, names);
+        if (words == null) {
+            return;
+        }
         Unit named = words == written ? unit : unit.with(index, words);
         if (!target.selection().map().staging().parts()
                 && unit.database(index) == 0
@@ -131,7 +138,7 @@ final class FilePass {
             throw new PartsNeeded();
         }
         if (!libraries.take(words) && !swapsStaged(words, commands) && !foreign.take(named, index)) {
-            commands.apply(named, index, words == written ? renamed.get(words.name()) : written.bytes(0));
+            commands.apply(named, index, resolved == written ? renamed.get(words.name()) : written.bytes(0));
         }
     }
 
@@ -153,6 +160,7 @@ final class FilePass {
             new StagedKeys(target.primaries(), selection.map().staging(), progress).swap(one, other);
         } else {
             rehearsal.needOnKeys("RENAME KEY", "MOVE 1");
+            rehearsal.memory().forgetAll();
         }
         return true;
     }
@@ -188,6 +196,7 @@ final class FilePass {
                     context.losses(),
                     context.leftOut());
             copy.times(expiries::inSnapshot, expiries.areProvisional() ? expiries.fields() : null);
+            copy.admitBy(target.guard());
             copy.buildLargeValuesUnder(target.temporaryKeys());
             TargetCheck rehearsal = target.rehearsal();
             if (rehearsal != null) {
@@ -195,7 +204,7 @@ final class FilePass {
             }
             copy.run(0, this);
             if (rehearsal != null) {
-                rehearsal.sourceUsed(copy.facts().number("used-mem", 0));
+                rehearsal.memory().sourceUsed(copy.facts().number("used-mem", 0));
             }
             expiries.noteFields(copy.timedFields());
             copy.facts().leftOut().forEach(type -> context.leftOut().accept(ModuleData.leftOut(type)));
@@ -209,8 +218,8 @@ final class FilePass {
                         + (context.databases() == 1 ? "database 0" : context.databases() + " databases")
                         + ". Choose with --databases and --map-database");
             }
-            KeptKeys kept = target.kept();
-            return kept == null || !kept.skips(key);
+            ReplayFilter filter = target.filter();
+            return filter == null || filter.takes(key);
         }
 
         @Override

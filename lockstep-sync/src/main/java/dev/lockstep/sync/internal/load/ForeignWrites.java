@@ -17,7 +17,6 @@ import dev.lockstep.topology.internal.KeySlot;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
-import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
@@ -38,11 +37,11 @@ final class ForeignWrites {
     private final Selection selection;
     private final FileCommands commands;
     private final Map<String, byte[]> scripts;
-    /** The name and the number of words of commands whose only key is their first argument. */
-    private final Set<String> firstArgumentIsKey = new HashSet<>();
+    private final CommandNames names;
 
     /** @param scripts by their SHA-1; the files of one server share them */
-    ForeignWrites(FilePass.Target target, FileCommands commands, Map<String, byte[]> scripts) {
+    ForeignWrites(FilePass.Target target, FileCommands commands, CommandNames names, Map<String, byte[]> scripts) {
+        this.names = names;
         this.primaries = target.primaries();
         this.context = target.context();
         this.selection = target.selection();
@@ -117,23 +116,14 @@ final class ForeignWrites {
     }
 
     private List<byte[]> keys(CommandWords words) throws RetryLaterException, InterruptedException {
-        String form = words.name() + " " + words.count();
-        if (firstArgumentIsKey.contains(form)) {
-            return List.of(words.bytes(1));
-        }
-        List<byte[]> keys = primaries
-                .records()
-                .askOrError(words.prefixedWith("COMMAND", "GETKEYS"))
-                .bulks();
+        List<byte[]> keys = names.keysOf(words);
         if (keys.isEmpty()) {
             byte[] name = words.bytes(0);
             throw new OperatorNeededException("the target does not know '" + KeyText.brief(name)
                     + "' as a command on keys. If the source has renamed a command to this, give the target the same"
                     + " rename-command. If it is a module's, load that module at the target");
         }
-        if (keys.size() == 1 && Arrays.equals(keys.get(0), words.bytes(1))) {
-            firstArgumentIsKey.add(form);
-        }
+
         return keys;
     }
 

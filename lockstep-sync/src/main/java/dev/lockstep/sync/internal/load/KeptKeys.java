@@ -1,93 +1,97 @@
 package dev.lockstep.sync.internal.load;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.KeptKey;
+import dev.lockstep.sync.LoadListener;
 import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.ReplicatedCommand;
-import dev.lockstep.sync.internal.file.SoundData;
-import dev.lockstep.sync.internal.file.SoundFile;
-import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.key.KeyHashes;
-import dev.lockstep.sync.internal.key.SlotSets;
-import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
-import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import java.nio.ByteBuffer;
-import java.util.Arrays;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
-import java.util.stream.IntStream;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
 
-/** Knows which keys a target had before a load that leaves them alone, and which of them need not be loaded at all. Thread-safe once it is read. */
-final class KeptKeys {
+/** Reports the keys of the files that the target keeps as they are, with their types. Confined to one thread. */
+final class KeptKeys implements KeyWalk.Step {
 
-    /* Both sets are bounded by the heap. A key that does not fit into them is loaded under its private name, which only costs the target
-     * some memory. */
+    private static final int NAMES_PER_TYPE = 5;
 
-    private final CopyContext context;
-    private final KeyHashes present;
+    /** Those that most often hold a queue come first. A module's type precedes them all. */
+    private static final List<String> TYPES = List.of("list", "stream", "zset", "set", "hash", "counter", "string");
 
-    /** The keys that commands name, whatever their database. */
-    private final KeyHashes named;
-
-    /** Whether a command may concern keys that it does not name. */
-    private boolean concernsAny;
-
-    private long skipped;
-
-    KeptKeys(CopyContext context) {
-        this.context = context;
-        this.present = context.newBoundedKeySet();
-        this.named = context.newBoundedKeySet();
+    private static final class Group {
+        final List<String> names = new ArrayList<>();
+        long count;
     }
 
-    void read(TargetNodes primaries, List<SoundData> servers, CommandNames names, ProgressSink progress)
+    private final LoadListener listener;
+    private final Map<String, Group> byType =
+            new TreeMap<>(Comparator.<String>comparingInt(TYPES::indexOf).thenComparing(Comparator.naturalOrder()));
+
+    KeptKeys(LoadListener listener) {
+        this.listener = listener;
+    }
+
+    @Override
+    public void take(TargetNode primary, int database, List<byte[]> keys)
             throws RetryLaterException, InterruptedException {
-        KeyWalk walk = KeyWalk.of(
-                primaries,
-                SlotSets.all(),
-                context.selection(),
-                (primary, database, keys) -> keys.forEach(key -> present.add(database, ByteBuffer.wrap(key))));
-        progress.follow(walk);
-        for (SoundData server : servers) {
-            for (SoundFile file : server.files()) {
-                CommandWalk.run(file, (unit, index) -> {
-                    note(names.resolved(unit.command(index)));
-                    progress.advance(0);
-                });
-            }
-        }
-    }
-
-    private void note(CommandWords words) {
-        ReplicatedCommand command = ReplicatedCommand.of(words);
-        if (command == null) {
-            IntStream.range(1, words.count()).forEach(word -> named.add(0, words.view(word)));
+        if (keys.isEmpty()) {
             return;
         }
-        switch (command) {
-            case FLUSHALL, FLUSHDB, SFLUSH, CLUSTER_FLUSHSLOT, SWAPDB, SORT -> concernsAny = true;
-            default -> Arrays.stream(command.keys().ifAny(words)).forEach(place -> named.add(0, words.view(place)));
+        // Neither command counts as a use of the key for eviction.
+        List<CommandWords> questions = new ArrayList<>();
+        for (byte[] key : keys) {
+            questions.add(CommandWords.of(ascii("TYPE"), key));
+            questions.add(CommandWords.of(ascii("OBJECT"), ascii("ENCODING"), key));
+        }
+        List<Reply> replies = primary.connection().askAll(questions);
+        for (int i = 0; i < keys.size(); i++) {
+            String type = typeOf(replies.get(2 * i), replies.get(2 * i + 1));
+            Group group = byType.computeIfAbsent(type, absent -> new Group());
+            if (group.count++ < NAMES_PER_TYPE) {
+                group.names.add(
+                        "'" + KeyText.brief(keys.get(i)) + "'" + (database == 0 ? "" : " (database " + database + ")"));
+            }
+            listener.kept(new KeptKey(database, KeyText.of(keys.get(i)), type));
         }
     }
 
-    /** Whether the target had this key. */
-    synchronized boolean had(DatabaseKey atTarget) {
-        return present.contains(atTarget.database(), atTarget.name());
+    private static String typeOf(Reply type, Reply encoding) {
+        String name = type instanceof Reply.Status ? type.string() : null;
+        return name == null || name.equals("none") ? "unknown" : "int".equals(encoding.string()) ? "counter" : name;
     }
 
-    /** Whether a selected key of a snapshot is left out, since the target has it and no command needs it. */
-    synchronized boolean skips(DatabaseKey atSource) {
-        boolean skips = !concernsAny
-                && !atSource.isOwn()
-                && named.lacks(0, atSource.name())
-                && had(context.selection().atTarget(atSource));
-        skipped += skips ? 1 : 0;
-        return skips;
-    }
-
-    /** How many keys were skipped since the last call. */
-    synchronized long takeSkipped() {
-        long count = skipped;
-        skipped = 0;
-        return count;
+    /** Empty if no key was kept. */
+    Optional<String> summary(boolean loaded) {
+        long total = byType.values().stream().mapToLong(group -> group.count).sum();
+        if (total == 0) {
+            return Optional.empty();
+        }
+        StringBuilder text = new StringBuilder(String.format(
+                Locale.ROOT,
+                "%,d keys of the files %s loaded, because the target has its own (--existing keep):",
+                total,
+                loaded ? "were not" : "would not be"));
+        byType.forEach((type, group) -> {
+            text.append("\n  ").append(type).append(": ").append(String.join(", ", group.names));
+            if (group.count > NAMES_PER_TYPE) {
+                text.append(String.format(Locale.ROOT, " and %,d more", group.count - NAMES_PER_TYPE));
+            }
+        });
+        text.append("\n--kept-keys FILE lists them all");
+        if (!byType.keySet().equals(Set.of("string"))) {
+            text.append(
+                    ". Values are not merged: a queue or a counter that was created again lacks its earlier content."
+                            + " See \"Queues and counters\" in docs/backup.md");
+        }
+        return Optional.of(text.toString());
     }
 }

@@ -21,6 +21,11 @@ interface KeyChanges {
     /** The key is written. If that takes its last element, only the server knows that it is gone. */
     void written(DatabaseKey key);
 
+    /** @param expireAt milliseconds since 1970; negative if the key does not expire */
+    default void written(DatabaseKey key, long expireAt) {
+        written(key);
+    }
+
     default void deleted(DatabaseKey key) {}
 
     /** @param database -1 for all */
@@ -31,8 +36,7 @@ interface KeyChanges {
         for (SoundFile file : server.files()) {
             try {
                 if (file.hasSnapshot()) {
-                    new SnapshotKeys(file.snapshot())
-                            .forEach((database, key) -> written(new DatabaseKey(database, key)));
+                    new SnapshotKeys(file.snapshot()).forEachWithExpiry(this::written);
                 }
                 CommandStream stream = file.commands();
                 for (Unit unit = stream.next(0); unit != null; unit = stream.next(0)) {
@@ -48,20 +52,27 @@ interface KeyChanges {
         }
     }
 
-    private void command(int database, CommandWords words) {
+    private void command(int database, CommandWords words) throws RetryLaterException, InterruptedException {
         ReplicatedCommand command = ReplicatedCommand.of(words);
         try {
             if (command != null) {
                 known(command, database, words);
-            } else if (!words.name().contains("FT.")) { // a search index has a name, but is no key
-                written(DatabaseKey.of(database, words.bytes(1)));
+            } else {
+                unknown(database, words);
             }
         } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException e) {
             // the check of the file names the malformed command
         }
     }
 
-    private void known(ReplicatedCommand command, int database, CommandWords words) {
+    /** A module's command. */
+    default void unknown(int database, CommandWords words) throws RetryLaterException, InterruptedException {
+        if (!words.name().contains("FT.")) { // a search index has a name, but is no key
+            written(DatabaseKey.of(database, words.bytes(1)));
+        }
+    }
+
+    default void known(ReplicatedCommand command, int database, CommandWords words) {
         IntFunction<DatabaseKey> key = place -> DatabaseKey.of(database, words.bytes(place));
         switch (command) {
             case FLUSHALL -> flushed(-1);

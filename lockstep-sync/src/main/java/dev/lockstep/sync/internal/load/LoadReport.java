@@ -33,6 +33,10 @@ final class LoadReport {
         this.listener = listener;
     }
 
+    LoadListener listener() {
+        return listener;
+    }
+
     void begin(LoadListener.Phase next, long bytes) {
         owner = Thread.currentThread();
         phase = next;

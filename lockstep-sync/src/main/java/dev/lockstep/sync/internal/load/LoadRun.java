@@ -4,6 +4,7 @@ import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.LoadListener;
 import dev.lockstep.sync.LoadResult;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.memory.TargetFullException;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.outlet.ExistingKeys;
@@ -74,28 +75,39 @@ public final class LoadRun {
         CopyContext context =
                 new CopyContext(target, "files", options, report::warn, System::nanoTime, System::currentTimeMillis);
         context.fence().useNoPermits();
-        try (LeaseKeeper keeper = LeaseKeeper.start(context)) {
-            TargetLoad load = new TargetLoad(context, files, loadOptions);
+        KeptKeys kept = new KeptKeys(report.listener());
+        TargetLoad load = new TargetLoad(context, files, loadOptions, kept);
+        try (LeaseKeeper keeper = takeLease(load, context, loads)) {
             UnfinishedLoad unfinished;
             long keys;
             try (TargetNodes primaries = context.connect()) {
                 unfinished = new UnfinishedLoad(primaries, context);
-                keys = check(load, primaries, unfinished, context, keeper);
+                keys = check(load, primaries, unfinished, context, keeper, loads);
             }
             if (!loads) {
+                kept.summary(false).ifPresent(report::warn);
                 return files.result(0, keys);
             }
             boolean done = false;
             try {
-                LoadResult result = load(load, unfinished, context, keeper);
+                LoadResult result = load(load, kept, unfinished, context, keeper);
                 done = true;
                 return result;
+            } catch (TargetFullException e) {
+                if (options.existing == Existing.KEEP) {
+                    throw e;
+                }
+                removeLoaded(load, unfinished, context);
+                throw new SyncException(
+                        e.getMessage()
+                                + ".\nThe loaded keys were removed again, so the target has none of the selected keys",
+                        e);
             } finally {
                 if (targetChanged && !done) {
                     tidy(load, context);
                 }
             }
-        } catch (RetryLaterException | OperatorNeededException | TargetRefusedException e) {
+        } catch (RetryLaterException | OperatorNeededException | TargetRefusedException | TargetFullException e) {
             throw new SyncException(
                     String.valueOf(e.getMessage()).replaceFirst("\\.$", "") + ".\n"
                             + (targetChanged ? partialAdvice() : "The target is unchanged"),
@@ -105,6 +117,41 @@ public final class LoadRun {
                 report.warn(partialAdvice());
             }
             throw e;
+        }
+    }
+
+    /** A full server refuses the lease. If the private keys of a killed load have filled it, they are removed without one. */
+    private LeaseKeeper takeLease(TargetLoad load, CopyContext context, boolean loads)
+            throws RetryLaterException, InterruptedException {
+        for (boolean mayClean = loads && options.existing == Existing.KEEP; ; mayClean = false) {
+            try {
+                return LeaseKeeper.start(context);
+            } catch (OperatorNeededException e) {
+                if (!(e.getCause() instanceof RetryLaterException cause && cause.code() == ErrorCode.OOM)) {
+                    throw e;
+                }
+                if (!mayClean) {
+                    throw new OperatorNeededException(
+                            e.getMessage() + " Raise its maxmemory, or delete keys"
+                                    + (loads && options.existing == Existing.KEEP
+                                            ? ""
+                                            : ". If a load with --existing keep was killed, run it again, which removes its temporary keys"),
+                            e);
+                }
+            }
+            try (TargetNodes primaries = TargetNodes.openWithoutLease(context)) {
+                context.ownership().awaitNoOwner(primaries.records());
+                load.removeLeftovers(primaries, bytes -> context.ownership().awaitNoOwner(primaries.records()));
+            }
+        }
+    }
+
+    /** The keys of an unfinished load are of no use, and would leave the target nearly full. */
+    private static void removeLoaded(TargetLoad load, UnfinishedLoad unfinished, CopyContext context)
+            throws RetryLaterException, InterruptedException {
+        try (TargetNodes primaries = context.connect()) {
+            load.removeSelected(primaries, bytes -> {});
+            unfinished.end(primaries);
         }
     }
 
@@ -129,7 +176,12 @@ public final class LoadRun {
 
     /** Returns how many keys the target has besides those of loads. */
     private long check(
-            TargetLoad load, TargetNodes primaries, UnfinishedLoad unfinished, CopyContext context, LeaseKeeper keeper)
+            TargetLoad load,
+            TargetNodes primaries,
+            UnfinishedLoad unfinished,
+            CopyContext context,
+            LeaseKeeper keeper,
+            boolean loads)
             throws RetryLaterException, InterruptedException {
         context.ownership().register().join(primaries.records());
         if (options.existing == Existing.FAIL) {
@@ -140,9 +192,16 @@ public final class LoadRun {
             unfinished.checkForKeep();
         }
         report.begin(LoadListener.Phase.CHECK, load.files().bytes());
+        if (loads && options.existing == Existing.KEEP) {
+            load.removeLeftovers(primaries, progress(primaries, keeper)); // they would count against the free memory
+        } else if (options.existing == Existing.KEEP) {
+            load.warnOfLeftovers(primaries, progress(primaries, keeper));
+        }
         byte[] reserve = new byte[RESERVE_BYTES];
         try {
-            load.check(primaries, progress(primaries, keeper));
+            if (!load.check(primaries, progress(primaries, keeper)).isCertain()) {
+                report.listener().memoryUnknown();
+            }
         } finally {
             Reference.reachabilityFence(reserve);
         }
@@ -152,7 +211,8 @@ public final class LoadRun {
         return TargetLoad.keys(primaries) - (unfinished.wasThere() ? 3 : 2); // the lease has two keys
     }
 
-    private LoadResult load(TargetLoad load, UnfinishedLoad unfinished, CopyContext context, LeaseKeeper keeper)
+    private LoadResult load(
+            TargetLoad load, KeptKeys kept, UnfinishedLoad unfinished, CopyContext context, LeaseKeeper keeper)
             throws RetryLaterException, InterruptedException {
         for (int attempt = 1; ; attempt++) {
             try (TargetNodes primaries = attempt == 1 ? connect(context) : connectAtRest(context)) {
@@ -167,12 +227,16 @@ public final class LoadRun {
                 if (options.existing != Existing.KEEP) {
                     unfinished.begin(primaries);
                 }
+                if (attempt > 1 || options.existing != Existing.KEEP) {
+                    load.removeLeftovers(primaries, progress(primaries, keeper));
+                }
                 long expired = load.load(primaries, progress(primaries, keeper));
                 awaitReplicas(primaries, context);
                 keeper.throwFailure();
                 if (options.existing != Existing.KEEP) {
                     unfinished.end(primaries);
                 }
+                kept.summary(true).ifPresent(report::warn);
                 return load.files().result(expired, leave(primaries, keeper));
             } catch (RetryLaterException e) {
                 if (e.code() == ErrorCode.OOM) {

@@ -16,4 +16,14 @@ interface ProgressSink {
             advance(0);
         }
     }
+
+    /** For so many passes over the files, which together count as one. Not thread-safe. */
+    default ProgressSink dividedBy(int passes) {
+        long[] remainder = {0};
+        return bytes -> {
+            long sum = remainder[0] + bytes;
+            remainder[0] = sum % passes;
+            advance(sum / passes);
+        };
+    }
 }

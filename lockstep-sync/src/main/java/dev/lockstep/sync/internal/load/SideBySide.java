@@ -55,7 +55,11 @@ final class SideBySide {
 
     /** Whether so many items get more than one thread. */
     boolean splits(int items) {
-        return Math.min(most, items) > 1;
+        return threadsFor(items) > 1;
+    }
+
+    int threadsFor(int items) {
+        return Math.max(1, Math.min(most, items));
     }
 
     /** @param primaries the caller's, which the job gets if there is only one thread */

@@ -36,9 +36,23 @@ final class StagedKeys {
         this.progress = progress;
     }
 
-    /** Removes all, also those of an earlier load. */
-    void remove() throws RetryLaterException, InterruptedException {
-        each(-1, kind -> true, (database, name, real) -> List.of(unlink(name)));
+    boolean exist() throws RetryLaterException, InterruptedException {
+        boolean[] found = {false};
+        each(-1, kind -> true, (database, name, real) -> {
+            found[0] = true;
+            return List.of();
+        });
+        return found[0];
+    }
+
+    /** Removes all, also those of an earlier load, and returns their number. Uses no command that a full server refuses. */
+    long remove() throws RetryLaterException, InterruptedException {
+        long[] removed = {0};
+        each(-1, kind -> true, (database, name, real) -> {
+            removed[0]++;
+            return List.of(unlink(name));
+        });
+        return removed[0];
     }
 
     /**
@@ -61,18 +75,19 @@ final class StagedKeys {
     /**
      * Gives each key its real name, unless the target has a key of that name.
      *
-     * @param had whether the target had this key when the load began; it may have been deleted on purpose since
-     * @return how many keys of the target were left alone
+     * @param wasMissing false for a key that the target had when the load began; it may have been deleted on purpose since
+     * @param kept gets the other keys that the target turns out to have
      */
-    long publish(Predicate<DatabaseKey> had) throws RetryLaterException, InterruptedException {
-        return each(-1, kind -> kind == Staging.Kind.MISSING, (database, name, real) -> {
-            if (Staging.kind(real) != null) {
-                return List.of(CommandWords.of(ascii("DEL"), name)); // left by a load into the source, and not counted
-            }
-            return had.test(DatabaseKey.of(database, real))
-                    ? List.of(unlink(name))
-                    : List.of(CommandWords.of(ascii("RENAMENX"), name, real), unlink(name));
-        });
+    void publish(Predicate<DatabaseKey> wasMissing, KeyWalk.Step kept)
+            throws RetryLaterException, InterruptedException {
+        // A real name that is private itself was left by a load into the source.
+        each(
+                -1,
+                kind -> kind == Staging.Kind.MISSING,
+                (database, name, real) -> Staging.kind(real) == null && wasMissing.test(DatabaseKey.of(database, real))
+                        ? List.of(CommandWords.of(ascii("RENAMENX"), name, real), unlink(name))
+                        : List.of(unlink(name)),
+                kept);
     }
 
     /** Does what SWAPDB would do if the databases had no other keys. */
@@ -97,10 +112,13 @@ final class StagedKeys {
         return CommandWords.of(ascii("UNLINK"), name);
     }
 
-    /** Returns how many keys were unlinked. */
-    private long each(int only, Predicate<Staging.Kind> kinds, Step step)
+    private void each(int only, Predicate<Staging.Kind> kinds, Step step)
             throws RetryLaterException, InterruptedException {
-        long[] unlinked = {0};
+        each(only, kinds, step, (primary, database, keys) -> {});
+    }
+
+    private void each(int only, Predicate<Staging.Kind> kinds, Step step, KeyWalk.Step occupied)
+            throws RetryLaterException, InterruptedException {
         KeyWalk walk = new KeyWalk(primaries, SlotSets.all(), Selection.ALL, only, false, (primary, database, keys) -> {
             List<CommandWords> commands = new ArrayList<>();
             for (byte[] name : keys) {
@@ -109,23 +127,27 @@ final class StagedKeys {
                     commands.addAll(step.of(database, name, Staging.realName(name)));
                 }
             }
-            unlinked[0] += commands.isEmpty() ? 0 : send(primary, commands);
+            if (!commands.isEmpty()) {
+                occupied.take(primary, database, send(primary, commands));
+            }
         });
         progress.follow(walk);
-        return unlinked[0];
     }
 
-    private static long send(TargetNode primary, List<CommandWords> commands)
+    /** Returns the names that RENAMENX found occupied. */
+    private static List<byte[]> send(TargetNode primary, List<CommandWords> commands)
             throws RetryLaterException, InterruptedException {
         List<Reply> replies = primary.connection().askAll(commands);
-        long unlinked = 0;
+        List<byte[]> occupied = new ArrayList<>();
         for (int i = 0; i < commands.size(); i++) {
             if (replies.get(i) instanceof Reply.Failure failure
                     && !failure.text().endsWith("no such key")) {
                 primary.connection().accepted(failure, commands.get(i));
             }
-            unlinked += commands.get(i).is(0, "UNLINK") ? replies.get(i).number(0) : 0;
+            if (commands.get(i).is(0, "RENAMENX") && replies.get(i).number(-1) == 0) {
+                occupied.add(commands.get(i).bytes(2));
+            }
         }
-        return unlinked;
+        return occupied;
     }
 }

@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.command.Effect;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.memory.MemoryNeed;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
 import dev.lockstep.sync.internal.outlet.Sweep;
@@ -32,7 +33,8 @@ final class TargetCheck implements Rehearsal {
 
     private final TargetRights rights;
     private final TargetSizes sizes;
-    private final TargetMemory memory;
+    private final MemoryNeed memory;
+    private final CommandNames names;
 
     /** Stands for any key in trial commands. The user has access to it, as to the key of the lease. */
     private final String key;
@@ -41,22 +43,23 @@ final class TargetCheck implements Rehearsal {
     private boolean walksKeys;
     private boolean bringsKeys;
 
-    TargetCheck(TargetNodes primaries, CopyContext context, boolean allowsEviction)
+    TargetCheck(TargetNodes primaries, CopyContext context, MemoryNeed memory)
             throws RetryLaterException, InterruptedException {
         this.primaries = primaries;
         this.context = context;
 
         this.rights = new TargetRights(primaries, context);
         this.sizes = new TargetSizes(context);
-        this.memory = new TargetMemory(primaries, context, allowsEviction);
+        this.memory = memory;
+        this.names = new CommandNames(primaries.records());
         this.key = context.own().trial();
     }
 
     @Override
-    public void value(int slot, byte[] name, Conversion value, long expireAt)
+    public void value(int slot, int database, byte[] name, Conversion value, long expireAt)
             throws IOException, RetryLaterException, InterruptedException {
         hasTimes |= expireAt >= 0;
-        memory.value(slot, name, value, expireAt);
+        memory.value(slot, database, name, value, expireAt);
     }
 
     @Override
@@ -84,15 +87,15 @@ final class TargetCheck implements Rehearsal {
     public void command(int slot, int database, CommandWords words) throws RetryLaterException, InterruptedException {
         keyCommand(slot, database, words, 0);
         sizes.result(primaries.of(slot), database, words);
-        memory.command(slot, words);
+        memory.command(database, names.resolved(words));
         if (words.is(0, "SWAPDB")) {
             rights.need("MOVE", key, "0");
         }
     }
 
     @Override
-    public void crossing(Effect.Across effect) throws RetryLaterException, InterruptedException {
-        memory.crossing(effect);
+    public void crossing(int database, Effect.Across effect) throws RetryLaterException, InterruptedException {
+        memory.crossing(database, effect);
         sizes.forget();
         Effect.Keyed keyed = effect.keyed();
         if (keyed == null) {
@@ -124,8 +127,8 @@ final class TargetCheck implements Rehearsal {
         }
     }
 
-    void sourceUsed(long bytes) {
-        memory.sourceUsed(bytes);
+    MemoryNeed memory() {
+        return memory;
     }
 
     /** The files since the last call have no key in common with any others. */
@@ -141,13 +144,7 @@ final class TargetCheck implements Rehearsal {
             whole.hasTimes |= hasTimes;
             whole.walksKeys |= walksKeys;
             whole.bringsKeys |= bringsKeys;
-            whole.memory.add(memory);
         }
-    }
-
-    /** As {@link TargetMemory#hasRoomForAllPeaks}. */
-    boolean hasRoomForAllPeaks() {
-        return memory.hasRoomForAllPeaks();
     }
 
     private void needTimes() throws RetryLaterException, InterruptedException {
@@ -165,11 +162,7 @@ final class TargetCheck implements Rehearsal {
 
     private void needScan() throws RetryLaterException, InterruptedException {
         rights.need("SCAN", "0");
-        if (primaries.isSharded()) {
-            walksKeys = true;
-        } else {
-            rights.need("MULTI");
-        }
+        walksKeys = true;
     }
 
     /**
@@ -197,7 +190,6 @@ final class TargetCheck implements Rehearsal {
         }
         if (expiries.areProvisional()) {
             walksKeys = true;
-            rights.need("MULTI");
             needOnKeys("PTTL");
         }
         if (expiries.areProvisional() && hasTimes) {
@@ -213,10 +205,27 @@ final class TargetCheck implements Rehearsal {
         if (walksKeys && primaries.isSharded()) {
             KeyWalk.requireNoOpenSlots(primaries);
         }
-        if (!bringsKeys && !context.selection().isAll()) {
-            context.leftOut()
-                    .accept("The selection takes no key of the files. Check --include, --exclude and --databases");
+    }
+
+    boolean bringsKeys() {
+        return bringsKeys;
+    }
+
+    /** Whether the user may build a collection by commands. Call it after {@link #end}. */
+    boolean permitsBuilding() throws RetryLaterException, InterruptedException {
+        for (String line : List.of(
+                "HSET KEY f v",
+                "HDEL KEY f",
+                "RPUSH KEY v",
+                "SADD KEY v",
+                "ZADD KEY 1 v",
+                "XADD KEY * f v",
+                "RENAME KEY KEY",
+                "UNLINK KEY")) {
+            if (!rights.permit(line.replace("KEY", key).split(" ", -1))) {
+                return false;
+            }
         }
-        memory.judge();
+        return true;
     }
 }

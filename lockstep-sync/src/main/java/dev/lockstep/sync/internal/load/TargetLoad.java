@@ -6,7 +6,12 @@ import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.file.SoundData;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.key.Staging;
+import dev.lockstep.sync.internal.memory.MemoryGuard;
+import dev.lockstep.sync.internal.memory.MemoryNeed;
+import dev.lockstep.sync.internal.memory.MemoryPlan;
+import dev.lockstep.sync.internal.memory.TargetMemory;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.KeyWalk;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
@@ -19,12 +24,13 @@ import java.util.BitSet;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Checks and loads the sound data of some servers into a target, side by side where that gives the same result. Confined to one thread. */
@@ -47,12 +53,22 @@ final class TargetLoad {
     private final LibraryLoad libraries;
     private final Lock temporaryKeys = new ReentrantLock();
     private final SideBySide sides;
+    private final KeptKeys kept;
     private boolean mayWriteAnyKeyTwice;
-    private boolean loadsInTurn;
+    private MemoryPlan plan = MemoryPlan.UNLIMITED;
     private Staging staging = Staging.NONE;
-    private @Nullable KeptKeys kept;
 
-    TargetLoad(CopyContext context, LoadFiles files, LoadOptions loadOptions) {
+    /** Null unless the target keeps its keys. */
+    private @Nullable MissingKeys missing;
+
+    // What earlier attempts have done.
+    private Set<String> runIds = Set.of();
+    private int finishedRounds;
+    private int lastPublishedRound = -1;
+    private long expiredInFinishedRounds;
+
+    TargetLoad(CopyContext context, LoadFiles files, LoadOptions loadOptions, KeptKeys kept) {
+        this.kept = kept;
         this.context = context;
         this.files = files;
         this.servers = files.servers();
@@ -72,13 +88,12 @@ final class TargetLoad {
      *
      * @throws OperatorNeededException if the target cannot take something, or two servers hold the same key
      */
-    void check(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
-        CommandNames names = new CommandNames(primaries.records());
+    MemoryPlan check(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
+
         BitSet shared = select(primaries, progress);
         staging = new Staging(primaries.isSharded(), context.options().existing == Existing.KEEP, shared, false);
         if (staging.all()) {
-            kept = new KeptKeys(context);
-            kept.read(primaries, servers, names, progress);
+            missing = findMissing(primaries, progress);
         }
         try {
             rehearse(primaries, progress);
@@ -87,6 +102,31 @@ final class TargetLoad {
             rehearse(primaries, bytes -> progress.advance(0));
         }
         expiries.seal();
+        return plan;
+    }
+
+    private MissingKeys findMissing(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        // The target decides what has expired, and its clock may be behind.
+        long targetMillis = primaries.facts().stream()
+                .mapToLong(server -> server.number("server_time_usec") / 1000)
+                .min()
+                .orElse(0);
+        MissingKeys found =
+                new MissingKeys(context, staging.shared(), loadOptions.asOf().isPresent() ? 0 : targetMillis);
+        CommandNames names = new CommandNames(primaries.records());
+        for (SoundData server : servers) {
+            BitSet slots = mayWriteAnyKeyTwice ? null : server.server().slots();
+            found.readFiles(server, Objects.requireNonNull(selections.get(server)), slots, names, progress);
+        }
+        if (!found.isComplete()) {
+            context.leftOut()
+                    .accept(
+                            "The files have more keys than this heap can track. So the load needs more time and memory, and a dry run names only some of"
+                                    + " the kept keys. Raise the heap, as with JDK_JAVA_OPTIONS=-Xmx8g");
+        }
+        found.readTarget(primaries, kept, progress);
+        return found;
     }
 
     /** Decides which keys are taken from each server, and returns the slots that several shards have keys of. */
@@ -142,15 +182,17 @@ final class TargetLoad {
 
     private void rehearse(TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
-        TargetCheck check = new TargetCheck(primaries, context, loadOptions.allowsEviction());
+        TargetMemory memory =
+                new TargetMemory(primaries, context, loadOptions.allowsEviction(), loadOptions.ignoresMemory());
+        TargetCheck check = newCheck(primaries, memory);
         Map<SoundData, Map<String, byte[]>> codes = new ConcurrentHashMap<>();
         List<List<SoundData>> groups = groups();
         boolean splits = sides.splits(groups.size());
         sides.run(groups, primaries, context, progress, (taken, nodes, sink) -> {
-            TargetCheck own = splits ? new TargetCheck(nodes, context, loadOptions.allowsEviction()) : check;
+            TargetCheck own = splits ? newCheck(nodes, memory) : check;
             for (List<SoundData> group : taken) {
                 for (SoundData server : group) {
-                    codes.put(server, pass(nodes, server, own, sink));
+                    codes.put(server, pass(nodes, server, own, 0, sink));
                 }
                 own.endGroup(groups.indexOf(group));
             }
@@ -165,8 +207,11 @@ final class TargetLoad {
             check.needOnKeys("RENAME KEY");
         }
         check.end(expiries, !staging.isNone());
-        // Commands may need more memory for a while than their keys do in the end.
-        loadsInTurn = hasCommands && !check.hasRoomForAllPeaks();
+        if (!context.selection().isAll() && !(missing == null ? check.bringsKeys() : missing.selectsAnyKey())) {
+            context.leftOut()
+                    .accept("The selection takes no key of the files. Check --include, --exclude and --databases");
+        }
+        plan = memory.plan(memory.isLimited() && check.permitsBuilding());
         libraries.check(
                 primaries,
                 servers.stream()
@@ -174,8 +219,23 @@ final class TargetLoad {
                         .toList());
     }
 
+    private TargetCheck newCheck(TargetNodes primaries, TargetMemory memory)
+            throws RetryLaterException, InterruptedException {
+        long heapBytes = Runtime.getRuntime().maxMemory() / 8 / sides.threadsFor(groups().size());
+        return new TargetCheck(
+                primaries,
+                context,
+                new MemoryNeed(
+                        memory,
+                        primaries,
+                        context,
+                        heapBytes,
+                        hasCommands,
+                        missing == null ? key -> true : missing::isMissing));
+    }
+
     private Map<String, byte[]> pass(
-            TargetNodes primaries, SoundData server, @Nullable TargetCheck check, ProgressSink progress)
+            TargetNodes primaries, SoundData server, @Nullable TargetCheck check, int round, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         Selection selection = Objects.requireNonNull(selections.get(server)).with(staging);
         return new FilePass(
@@ -184,7 +244,8 @@ final class TargetLoad {
                                 context,
                                 selection,
                                 check,
-                                kept,
+                                missing == null ? null : missing.filter(server, round, plan.rounds()),
+                                new MemoryGuard(plan, primaries, context),
                                 loadOptions.allowsEviction(),
                                 temporaryKeys),
                         expiries,
@@ -194,44 +255,66 @@ final class TargetLoad {
 
     /** Returns how many keys had expired. */
     long load(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
-        awaitFreeing(primaries, progress);
+        if (missing == null) {
+            awaitFreeing(primaries, progress);
+        }
         long evicted = evicted(primaries);
-        removeLeftovers(primaries, progress);
-        expiries.begin();
-        if (kept != null) {
-            kept.takeSkipped();
+        Set<String> now =
+                primaries.facts().stream().map(server -> server.text("run_id")).collect(Collectors.toSet());
+        // The application may have consumed the keys of finished rounds, so these are repeated only if a server may
+        // have lost them.
+        if (missing == null || !now.equals(runIds) || now.contains("")) {
+            runIds = now;
+            finishedRounds = 0;
+            expiredInFinishedRounds = 0;
         }
         libraries.load(primaries);
-        try {
-            (loadsInTurn ? SideBySide.IN_TURN : sides)
-                    .run(groups(), primaries, context, progress, (taken, nodes, sink) -> {
-                        for (List<SoundData> group : taken) {
-                            load(group, nodes, sink);
-                        }
-                    });
-        } catch (OperatorNeededException e) {
-            judgeEvictions(primaries, evicted); // a command may have failed on a key that was evicted
-            throw e;
-        }
-        settleExpiries(primaries, progress);
-        judgeEvictions(primaries, evicted);
-        if (kept != null) {
-            long left = kept.takeSkipped() + new StagedKeys(primaries, staging, progress).publish(kept::had);
-            if (left > 0) {
-                context.leftOut()
-                        .accept(String.format(
-                                Locale.ROOT,
-                                "%,d keys of the files were not loaded, because the target has its own (--existing keep)",
-                                left));
+        MemoryGuard guard = new MemoryGuard(plan, primaries, context);
+        ProgressSink divided = progress.dividedBy(plan.rounds());
+        ProgressSink ofRound = bytes -> {
+            divided.advance(bytes);
+            guard.poll();
+        };
+        for (int round = finishedRounds; round < plan.rounds(); round = ++finishedRounds) {
+            expiries.begin();
+            try {
+                loadRound(round, primaries, ofRound);
+            } catch (OperatorNeededException e) {
+                judgeEvictions(primaries, evicted); // a command may have failed on a key that was evicted
+                throw e;
             }
+            settleExpiries(primaries, ofRound);
+            if (!loadOptions.allowsEviction() || round == plan.rounds() - 1) {
+                judgeEvictions(primaries, evicted);
+            }
+            if (missing != null) {
+                // In a repeated round the load meets its own keys.
+                KeyWalk.Step occupied = round > lastPublishedRound ? kept : (primary, database, keys) -> {};
+                lastPublishedRound = Math.max(lastPublishedRound, round);
+                new StagedKeys(primaries, staging, progress).publish(missing::mayBeMissing, occupied);
+            }
+            expiredInFinishedRounds += expiries.expired();
         }
-        return expiries.expired();
+        return expiredInFinishedRounds + (missing == null ? 0 : missing.skippedAsExpired());
     }
 
-    private void load(List<SoundData> group, TargetNodes primaries, ProgressSink progress)
+    private void loadRound(int round, TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        // Commands may need more memory for a while than their keys do in the end, and a guard knows only its own
+        // thread's writes.
+        boolean inTurn =
+                !plan.allowsParallelLoads() && (hasCommands || !plan.watched().isEmpty());
+        (inTurn ? SideBySide.IN_TURN : sides).run(groups(), primaries, context, progress, (taken, nodes, sink) -> {
+            for (List<SoundData> group : taken) {
+                load(group, round, nodes, sink);
+            }
+        });
+    }
+
+    private void load(List<SoundData> group, int round, TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         for (SoundData server : group) {
-            pass(primaries, server, null, progress);
+            pass(primaries, server, null, round, progress);
             if (staging.parts() || sharesSlots(server)) {
                 BitSet importing = server.server().importing();
                 new StagedKeys(primaries, staging, progress)
@@ -278,8 +361,18 @@ final class TargetLoad {
     void removeLeftovers(TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         new LargeValues(primaries, context.selection()).removeLeftovers(slot -> true);
-        if (!staging.isNone()) {
-            new StagedKeys(primaries, staging, progress).remove();
+        boolean stages = !staging.isNone() || context.options().existing == Existing.KEEP;
+        if (stages && new StagedKeys(primaries, staging, progress).remove() > 0) {
+            awaitFreeing(primaries, progress);
+        }
+    }
+
+    void warnOfLeftovers(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        if (new StagedKeys(primaries, staging, progress).exist()) {
+            context.leftOut()
+                    .accept(
+                            "An unfinished load has left keys that begin with lockstep:load:. A dry run counts their memory as used; the load removes them first");
         }
     }
 
@@ -287,8 +380,7 @@ final class TargetLoad {
     private void awaitFreeing(TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         long since = context.now();
-        while (context.options().existing != Existing.KEEP
-                && context.now() - since < LONGEST_FREEING.toNanos()
+        while (context.now() - since < LONGEST_FREEING.toNanos()
                 && primaries.facts().stream()
                         .anyMatch(server ->
                                 server.number("maxmemory") > 0 && server.number("lazyfree_pending_objects") > 0)) {

@@ -82,7 +82,8 @@ final class TargetSizes {
         }
         Long limit = limits.get(primary.node() + setting);
         if (limit == null) {
-            limit = TargetMemory.setting(primary.connection(), setting, -1, 0);
+            String value = primary.connection().setting(setting);
+            limit = value != null && value.matches("\\d{1,18}") ? Long.parseLong(value) : -1;
             limits.put(primary.node() + setting, limit);
         }
         if (limit < 0 && setting.equals(WORD)) {

@@ -127,13 +127,13 @@ public final class KeyWalk {
                     .map(primary -> new Place(primary, 0))
                     .toList();
         }
-        // The lease may expire at any time, so one transaction counts the keys and checks the lease.
+        // The lease may expire at any time, so it is checked before and after the count. A full server would refuse a
+        // transaction.
         TargetNode first = primaries.of(0);
-        List<Reply> replies = first.connection()
-                .askInTransaction(
-                        KEYSPACE, CommandWords.of("PTTL", primaries.own().owner()));
-        boolean leased = replies.get(1) instanceof Reply.Count time && time.value() >= 0;
-        List<Place> found = new ArrayList<>(places(first, replies.get(0), leased, onlyExpiring));
+        CommandWords lease = CommandWords.of("PTTL", primaries.own().owner());
+        List<Reply> replies = first.connection().askIn(0, List.of(lease, KEYSPACE, lease), error -> false);
+        boolean leased = replies.get(0).number(-1) >= 0 && replies.get(2).number(-1) >= 0;
+        List<Place> found = new ArrayList<>(places(first, replies.get(1), leased, onlyExpiring));
         List<TargetNode> others = primaries.all();
         others.remove(first);
         List<Reply> keyspaces = askEach(others, KEYSPACE);

@@ -114,24 +114,36 @@ public final class Ownership {
     void acquire(ServerConnection node) throws RetryLaterException, InterruptedException {
         LeaseWatch watch = new LeaseWatch();
         while (!(node.ask("SET", leaseKey, owner, "NX", "PX", LEASE_MILLIS) instanceof Reply.Status)) {
-            String other = node.ask("GET", leaseKey).string();
-            boolean isRenewed = watch.isRenewed(node.ask("PTTL", leaseKey).number(0));
-            // A member that holds the lease of the whole copy only deals, and gives it back.
-            boolean isDealing = options.dealsFor != null && other != null && other.contains(MEMBER);
-            if (isRenewed && !isDealing) {
-                throw new OperatorNeededException("Another process copies to this target"
-                        + (own.isNamed() ? " under the name '" + own.name() + "'" : "")
-                        + (options.member.isOnly() ? "" : " as member " + options.member) + ": " + other
-                        + ". Stop that one first"
-                        + (options.member.isOnly() ? "" : ", or give this one another number"));
-            }
-            if (isRenewed) {
-                LOG.info("Waiting for the {}, which prepares the target for all members", other);
-            }
-            Thread.sleep(LeaseWatch.POLL_MILLIS);
+            pollOwner(node, watch);
         }
         epoch = node.ask("INCR", epochKey).number(0);
         confirmMembership(node, false);
+    }
+
+    /** As {@link #acquire}, but takes no lease, and so works on a full server. */
+    public void awaitNoOwner(ServerConnection node) throws RetryLaterException, InterruptedException {
+        LeaseWatch watch = new LeaseWatch();
+        while (node.ask("GET", leaseKey).bytes() != null) {
+            pollOwner(node, watch);
+        }
+    }
+
+    private void pollOwner(ServerConnection node, LeaseWatch watch) throws RetryLaterException, InterruptedException {
+        String other = node.ask("GET", leaseKey).string();
+        boolean isRenewed = watch.isRenewed(node.ask("PTTL", leaseKey).number(0));
+        // A member that holds the lease of the whole copy only deals, and gives it back.
+        boolean isDealing = options.dealsFor != null && other != null && other.contains(MEMBER);
+        if (isRenewed && !isDealing) {
+            throw new OperatorNeededException("Another process copies to this target"
+                    + (own.isNamed() ? " under the name '" + own.name() + "'" : "")
+                    + (options.member.isOnly() ? "" : " as member " + options.member) + ": " + other
+                    + ". Stop that one first"
+                    + (options.member.isOnly() ? "" : ", or give this one another number"));
+        }
+        if (isRenewed) {
+            LOG.info("Waiting for the {}, which prepares the target for all members", other);
+        }
+        Thread.sleep(LeaseWatch.POLL_MILLIS);
     }
 
     private void confirmMembership(ServerConnection node, boolean leaseWasGone)

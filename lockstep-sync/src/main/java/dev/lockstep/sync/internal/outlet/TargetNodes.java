@@ -109,7 +109,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     }
 
     /** Connections to all primaries that carry no copied data. */
-    static TargetNodes openWithoutLease(CopyContext context) throws RetryLaterException, InterruptedException {
+    public static TargetNodes openWithoutLease(CopyContext context) throws RetryLaterException, InterruptedException {
         TargetNodes primaries = new TargetNodes(context);
         connect(primaries.withRecords(), context, KEEPER);
         return primaries;
@@ -248,7 +248,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     }
 
     /** Any slot that this node owns. */
-    int slotOf(TargetNode primary) {
+    public int slotOf(TargetNode primary) {
         return sharded ? Arrays.asList(bySlot).indexOf(byNode.get(primary.node())) : 0;
     }
 

@@ -109,8 +109,24 @@ public final class Conversion {
         return warnings;
     }
 
-    public ValueSize size() throws IOException, InterruptedException, RetryLaterException {
-        return ValueSize.of(value, target);
+    /** OTHER for a value whose size in memory does not follow from its strings. */
+    public RdbType.Family family() {
+        return value.type() == RdbType.BITMAP ? RdbType.Family.OTHER : value.type().family;
+    }
+
+    /** As {@link ValueSize#measure}. */
+    public long measure(ValueSize.Receiver receiver) throws IOException, InterruptedException, RetryLaterException {
+        return ValueSize.measure(value, family(), receiver);
+    }
+
+    /** Whether a hash or a set arrives as one listpack, which a server keeps however long its elements are. */
+    public boolean isPacked() {
+        return as.name().contains("LISTPACK") || as.name().contains("ZIPLIST");
+    }
+
+    /** Whether {@link #build} can write it in parts. */
+    public boolean isDivisible() {
+        return marks.isEmpty() && family() != RdbType.Family.STRING && family() != RdbType.Family.OTHER;
     }
 
     /** How many bytes the payload has. */

@@ -46,7 +46,7 @@ public enum RdbType {
     FUNCTION(245, 10, Family.OTHER, "a function library");
 
     /** What a value is to applications, whatever its layout. */
-    enum Family {
+    public enum Family {
         STRING,
         LIST,
         SET,
@@ -109,7 +109,7 @@ public enum RdbType {
     }
 
     /** The first RDB version that has it. */
-    RdbFormat since() {
+    public RdbFormat since() {
         return new RdbFormat(since);
     }
 

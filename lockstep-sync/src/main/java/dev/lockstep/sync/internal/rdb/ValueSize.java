@@ -4,108 +4,112 @@ import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
-/**
- * The least that a value takes in the memory of any server, in whichever encoding.
- *
- * @param elements how many a set, sorted set or hash has; each takes more unless the server packs them
- */
-public record ValueSize(long bytes, long elements, Kind kind) {
+/** Measures the strings of a stored value, from which its size in a server follows. */
+public final class ValueSize {
 
-    /** The types whose sizes depend on the server in different ways. */
-    public enum Kind {
-        LIST,
-        HASH,
-        SORTED_SET,
-        OTHER
-    }
+    /** Of a 64-bit integer, with its sign. */
+    private static final int MAX_INTEGER_LENGTH = 20;
 
-    /** A text up to this length may be a number, which a server keeps in fewer bytes. */
-    private static final int LONGEST_NUMBER = 20;
+    private static final int MAX_HEADER_BYTES = 19;
+    private static final int MAX_HASHED_BYTES = 1 << 20;
 
-    private static final int LONGEST_HEAD = 19;
+    /** A string, of which only the length matters, and whether a server may store it as a number. */
+    public record Text(long length, boolean isInteger) {
+        public static final Text NONE = new Text(0, false);
 
-    /** For a string or an element. */
-    public static long ofText(ByteBuffer text) {
-        int length = text.remaining();
-        boolean mayBeNumber = length > 0
-                && length <= LONGEST_NUMBER
-                && text.get(text.limit() - 1) >= '0'
-                && text.get(text.limit() - 1) <= '9'
-                && text.get(text.position()) <= '9';
-        return mayBeNumber ? 0 : length;
-    }
-
-    private static long ofText(Piece piece) throws IOException, InterruptedException {
-        long length = length(piece);
-        return length == 0 || length > LONGEST_NUMBER ? length : ofText(ByteBuffer.wrap(piece.bytes()));
-    }
-
-    static ValueSize of(StoredValue value, RdbFormat target)
-            throws IOException, InterruptedException, RetryLaterException {
-        RdbType type = value.type();
-        return switch (type.family) {
-            case STRING ->
-                new ValueSize(
-                        type == RdbType.BITMAP ? 0 : ofText(new Piece.Encoded(value.bytes(), 0, value.length())),
-                        0,
-                        Kind.OTHER);
-            case LIST -> ofList(value);
-            case SET -> ofElements(value, Kind.OTHER, target);
-            case SORTED_SET -> ofElements(value, Kind.SORTED_SET, target);
-            case HASH -> ofElements(value, Kind.HASH, target);
-            case STREAM -> new ValueSize(ofNodes(value), 0, Kind.OTHER);
-            case OTHER -> new ValueSize(0, 0, Kind.OTHER);
-        };
-    }
-
-    private static ValueSize ofList(StoredValue value) throws IOException, InterruptedException {
-        if (value.type() == RdbType.LIST_QUICKLIST) {
-            return new ValueSize(
-                    ofNodes(value) / 2, 0, Kind.LIST); // a server turns ziplists into listpacks, which may be shorter
+        public static Text of(ByteBuffer bytes) {
+            int length = bytes.remaining();
+            boolean isInteger = length > 0 && length <= MAX_INTEGER_LENGTH;
+            for (int i = 0; i < length && isInteger; i++) {
+                byte next = bytes.get(bytes.position() + i);
+                isInteger = (next >= '0' && next <= '9') || (next == '-' && i == 0);
+            }
+            return new Text(length, isInteger);
         }
-        return new ValueSize(value.type() == RdbType.LIST_QUICKLIST_2 ? ofNodes(value) : 0, 0, Kind.LIST);
     }
 
-    private static ValueSize ofElements(StoredValue value, Kind kind, RdbFormat target)
-            throws IOException, InterruptedException, RetryLaterException {
-        boolean isHash = kind == Kind.HASH;
-        boolean sharesNames = isHash && target.knows(RdbType.HASH_TEMPLATE_LISTPACK.since());
-        long[] sum = {0, 0};
+    /** Gets each element. A string has one, and a stream's entries all get their average length. */
+    public interface Receiver {
+        /**
+         * @param hash of the name of a field or a member
+         * @param value of a field, or a score; otherwise {@link Text#NONE}
+         */
+        void element(int hash, Text name, Text value);
+    }
+
+    private ValueSize() {}
+
+    public static int hashOf(ByteBuffer name) {
+        CRC32C hash = new CRC32C();
+        if (name.remaining() <= MAX_HASHED_BYTES) {
+            hash.update(name.duplicate());
+        }
+        return (int) hash.getValue();
+    }
+
+    /** Returns the bytes of the payload that belong to no element, as those of a stream's groups do. */
+    static long measure(StoredValue value, RdbType.Family family, Receiver receiver)
+            throws IOException, RetryLaterException, InterruptedException {
         try {
-            Elements.of(value, (name, fieldValue, expireAt) -> {
-                sum[0] += 2 + (sharesNames ? 0 : ofText(name));
-                sum[0] += isHash && fieldValue != null ? ofText(fieldValue) : 0;
-                sum[1] += sharesNames ? 0 : 1;
-            });
+            switch (family) {
+                case STRING ->
+                    receiver.element(0, textOf(new Piece.Encoded(value.bytes(), 0, value.length())), Text.NONE);
+                case LIST -> Elements.of(value, (name, none, expireAt) -> receiver.element(0, textOf(name), Text.NONE));
+                case SET, SORTED_SET, HASH -> Elements.of(value, (name, its, expireAt) -> member(name, its, receiver));
+                case STREAM -> {
+                    return measureStream(value, receiver);
+                }
+                case OTHER -> {
+                    return value.length();
+                }
+            }
         } catch (OperatorNeededException | RdbDamageException e) {
             // What was read so far is a lower bound too, and the target judges the value itself.
         }
-        return new ValueSize(sum[0], sum[1], kind);
+        return 0;
     }
 
-    /** A server keeps the nodes of a list or a stream as they are. */
-    private static long ofNodes(StoredValue value) throws IOException, InterruptedException {
+    private static void member(Piece name, @Nullable Piece value, Receiver receiver)
+            throws IOException, InterruptedException {
+        Text ofValue = value == null ? Text.NONE : textOf(value);
+        if (length(name) > MAX_HASHED_BYTES) {
+            receiver.element(0, textOf(name), ofValue);
+        } else {
+            ByteBuffer bytes = ByteBuffer.wrap(name.bytes());
+            receiver.element(hashOf(bytes), Text.of(bytes), ofValue);
+        }
+    }
+
+    /** A server keeps the nodes of a stream as they are. */
+    private static long measureStream(StoredValue value, Receiver receiver) throws IOException, InterruptedException {
         RdbWindow window = value.open();
         long bytes = 0;
         for (long left = window.count(); left > 0; left--) {
-            if (value.type().isStream()) {
-                window.skipString();
-            } else if (value.type() == RdbType.LIST_QUICKLIST_2) {
-                window.number();
-            }
+            window.skipString();
             bytes += length(Piece.read(window, value.bytes()));
         }
-        return bytes;
+        long entries = Math.min(bytes, window.number());
+        for (long i = 0; i < entries; i++) {
+            receiver.element(0, new Text(bytes / entries, false), Text.NONE);
+        }
+        return value.length() - window.position();
     }
 
-    /** Reads no more than the head of a string. */
+    private static Text textOf(Piece piece) throws IOException, InterruptedException {
+        long length = length(piece);
+        return length > MAX_INTEGER_LENGTH ? new Text(length, false) : Text.of(ByteBuffer.wrap(piece.bytes()));
+    }
+
+    /** Reads no more than the header of a string. */
     private static long length(Piece piece) throws IOException, InterruptedException {
         if (!(piece instanceof Piece.Encoded encoded)) {
             return piece.bytes().length;
         }
-        ByteBuffer head = ByteBuffer.allocate((int) Math.min(LONGEST_HEAD, encoded.to() - encoded.from()));
-        encoded.source().fill(encoded.from(), head);
-        return RdbString.announcedLength(head.array());
+        ByteBuffer header = ByteBuffer.allocate((int) Math.min(MAX_HEADER_BYTES, encoded.to() - encoded.from()));
+        encoded.source().fill(encoded.from(), header);
+        return RdbString.announcedLength(header.array());
     }
 }

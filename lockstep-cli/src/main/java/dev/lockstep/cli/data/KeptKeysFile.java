@@ -1,0 +1,83 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.sync.KeptKey;
+import dev.lockstep.sync.SyncException;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.Writer;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+
+/** The file of {@code --kept-keys}: a line for each key, with collections before counters and strings. */
+final class KeptKeysFile implements Closeable {
+
+    private static final String HEADER = "type\tdatabase\tkey\n";
+
+    private final Path path;
+    private final Writer collections;
+
+    /** Holds the other keys until the end, since they may not fit into the heap. */
+    private final FileChannel spill;
+
+    private final Writer strings;
+
+    /** @throws IllegalArgumentException if the file cannot be written, or holds something else */
+    KeptKeysFile(Path path) {
+        this.path = path;
+        try {
+            if (Files.isRegularFile(path)) {
+                requireEarlierList();
+            }
+            collections = Files.newBufferedWriter(path);
+            collections.write(HEADER);
+            spill = FileChannel.open(
+                    Files.createTempFile("lockstep-kept", null),
+                    StandardOpenOption.READ,
+                    StandardOpenOption.WRITE,
+                    StandardOpenOption.DELETE_ON_CLOSE);
+            strings = Channels.newWriter(spill, StandardCharsets.UTF_8);
+        } catch (IOException e) {
+            throw new IllegalArgumentException(cannotWrite(e), e);
+        }
+    }
+
+    private void requireEarlierList() throws IOException {
+        try (InputStream in = Files.newInputStream(path)) {
+            String start = new String(in.readNBytes(HEADER.length()), StandardCharsets.UTF_8);
+            if (!start.isEmpty() && !start.equals(HEADER)) {
+                throw new IllegalArgumentException(
+                        "--kept-keys would overwrite " + path + ", which is no such list. Name a new file");
+            }
+        }
+    }
+
+    private String cannotWrite(IOException e) {
+        return "--kept-keys cannot write " + path + " (" + e.getClass().getSimpleName() + ": " + e.getMessage()
+                + "). Name a file in a writable folder that has room";
+    }
+
+    void add(KeptKey key) {
+        try {
+            (key.isCollection() ? collections : strings)
+                    .write(key.type() + "\t" + key.database() + "\t" + key.name() + "\n");
+        } catch (IOException e) {
+            throw new SyncException(cannotWrite(e), e);
+        }
+    }
+
+    @Override
+    public void close() {
+        try (collections;
+                spill) {
+            strings.flush();
+            Channels.newReader(spill.position(0), StandardCharsets.UTF_8).transferTo(collections);
+        } catch (IOException e) {
+            throw new SyncException(cannotWrite(e), e);
+        }
+    }
+}

@@ -1,0 +1,52 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.cli.shared.CommonOptions;
+import dev.lockstep.sync.Load;
+import dev.lockstep.topology.Deployment;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** The options that {@code restore} shares with a load of files, and the run of such a load. */
+final class LoadTargetOptions {
+
+    @Option(
+            names = "--allow-eviction",
+            description = "Accept a target that evicts keys while files are loaded. Default: that fails the load.",
+            order = 13)
+    private boolean allowEviction;
+
+    @Option(
+            names = "--ignore-target-memory",
+            description =
+                    "Load files even if they will not fit into the target's maxmemory, and do not stop before it is full.",
+            order = 13)
+    private boolean ignoreTargetMemory;
+
+    @Option(
+            names = "--kept-keys",
+            paramLabel = "FILE",
+            description =
+                    "With --existing keep: list each key that is not loaded because the target has it, with its type.",
+            order = 13)
+    private @Nullable Path keptKeys;
+
+    LoadFacts run(
+            Load load, Deployment target, boolean keeps, boolean dryRun, LoadProgress progress, CommonOptions common)
+            throws InterruptedException {
+        Path path = keptKeys;
+        if (path != null && !keeps) {
+            throw common.misuse(
+                    "--kept-keys lists what --existing keep leaves alone. Add that option, or leave this one out");
+        }
+        try (KeptKeysFile file = path == null ? null : common.checked(() -> new KeptKeysFile(path))) {
+            if (file != null) {
+                progress.onKept(file::add);
+            }
+            Load configured = load.allowEviction(allowEviction)
+                    .ignoreTargetMemory(ignoreTargetMemory)
+                    .listener(progress);
+            return LoadFacts.of(dryRun ? configured.check() : configured.run(), target, dryRun, progress);
+        }
+    }
+}

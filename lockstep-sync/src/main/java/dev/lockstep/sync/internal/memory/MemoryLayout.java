@@ -1,0 +1,215 @@
+package dev.lockstep.sync.internal.memory;
+
+import dev.lockstep.sync.internal.rdb.RdbFormat;
+import dev.lockstep.sync.internal.rdb.RdbType;
+import dev.lockstep.sync.internal.rdb.RdbType.Family;
+import dev.lockstep.sync.internal.rdb.ValueSize.Text;
+import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.topology.internal.ServerVersion;
+import java.util.EnumMap;
+import java.util.Map;
+
+/** The fewest bytes that one server allocates for keys and elements, by its release, allocator and settings. Immutable. */
+final class MemoryLayout {
+
+    private static final int OBJECT = 16;
+    private static final int DICT_ENTRY = 24;
+
+    /** Less than a pointer, because a server that is nearly full puts off growing a table. */
+    private static final int TABLE_SHARE = 6;
+
+    private static final int MAX_EMBEDDED_LENGTH = 44;
+
+    /** How an allocator rounds. Distributions link a jemalloc with a quantum of 16 bytes, and the server's own has 8. */
+    enum Allocator {
+        JEMALLOC_8,
+        JEMALLOC_16,
+        GLIBC,
+        /** As with musl, where the server stores each size in a prefix. */
+        PREFIXED,
+        UNKNOWN
+    }
+
+    private record PackingLimit(long entries, long length) {}
+
+    private final Allocator allocator;
+
+    /** Whether each key has an entry, a name and a value as three allocations, as in Redis before 8.2. */
+    private final boolean hasEntries;
+
+    /** Whether small lists and sets are single listpacks, and large sets need no entries, as since 7.2. */
+    private final boolean packsListsAndSets;
+
+    private final boolean sharesIntegers;
+    private final boolean sharesFieldNames;
+    private final boolean compressesLists;
+    private final boolean compressesBitmaps;
+    private final int keyEntryBytes;
+    private final long maxDoubledRequestBytes;
+    private final long maxIntsetEntries;
+    private final Map<Family, PackingLimit> packing = new EnumMap<>(Family.class);
+
+    /** @param facts with the settings of encodings. A hidden one counts as the value that takes least memory */
+    MemoryLayout(ServerFacts facts, RdbFormat format, Allocator allocator) {
+        ServerVersion version = facts.version();
+        String policy = facts.text("maxmemory_policy");
+        this.allocator = allocator;
+        this.hasEntries = hasEntries(facts);
+        this.packsListsAndSets = !hasEntries || version.atLeast(7, 2);
+        this.sharesIntegers = !policy.endsWith("lru") && !policy.endsWith("lfu");
+        this.sharesFieldNames = format.knows(RdbType.HASH_TEMPLATE_LISTPACK.since());
+        this.compressesLists = facts.setting("list-compress-depth", 1) > 0;
+        this.compressesBitmaps = format.knows(RdbType.BITMAP.since());
+        // The clusters of 7.0 and 7.2 link the keys of each slot.
+        boolean linksKeys = facts.number("cluster_enabled") == 1 && version.atLeast(7, 0) && !version.atLeast(7, 4);
+        this.keyEntryBytes = DICT_ENTRY + (linksKeys ? 2 * Long.BYTES : 0);
+        this.maxDoubledRequestBytes =
+                version.isValkey() || version.isRedisBefore(8, 0) ? Long.MAX_VALUE : facts.number("maxmemory") / 32;
+        this.maxIntsetEntries = facts.setting("set-max-intset-entries", Long.MAX_VALUE);
+        packing.put(Family.HASH, limitOf(facts, "hash-max-ziplist"));
+        packing.put(Family.SORTED_SET, limitOf(facts, "zset-max-ziplist"));
+        packing.put(Family.SET, packsListsAndSets ? limitOf(facts, "set-max-listpack") : new PackingLimit(0, 0));
+    }
+
+    static boolean hasEntries(ServerFacts facts) {
+        return facts.version().isRedisBefore(8, 2) && facts.number("arch_bits") == Long.SIZE;
+    }
+
+    private static PackingLimit limitOf(ServerFacts facts, String prefix) {
+        return new PackingLimit(
+                facts.setting(prefix + "-entries", Long.MAX_VALUE), facts.setting(prefix + "-value", Long.MAX_VALUE));
+    }
+
+    long allocation(long bytes) {
+        return switch (allocator) {
+            case JEMALLOC_8, JEMALLOC_16 -> {
+                int quantum = allocator == Allocator.JEMALLOC_16 && bytes > 8 ? 16 : 8;
+                yield roundUp(bytes, Math.max(quantum, Long.highestOneBit(bytes - 1) / 4));
+            }
+            case GLIBC -> Math.max(24, roundUp(bytes + 8, 16) - 8);
+            case PREFIXED -> bytes + Long.BYTES;
+            case UNKNOWN -> bytes;
+        };
+    }
+
+    private static long roundUp(long bytes, long step) {
+        return (bytes + step - 1) / step * step;
+    }
+
+    private long sds(long length) {
+        return allocation(length + (length < 32 ? 2 : length < 256 ? 4 : 6));
+    }
+
+    /** After a large argument, a server allocates a buffer of that size for the next one. Redis 8 has a limit for that. */
+    long spareBuffer(long requestBytes) {
+        return requestBytes < maxDoubledRequestBytes ? requestBytes : 0;
+    }
+
+    /** Without its value. */
+    long key(int nameLength, boolean expires) {
+        if (!hasEntries) {
+            return TABLE_SHARE + nameLength + 3L + (expires ? Long.BYTES + TABLE_SHARE : 0);
+        }
+        return TABLE_SHARE
+                + allocation(keyEntryBytes)
+                + sds(nameLength)
+                + (expires ? allocation(DICT_ENTRY) + TABLE_SHARE : 0);
+    }
+
+    long string(Text value) {
+        if (value.isInteger()) {
+            return hasEntries && sharesIntegers && value.length() <= 4 ? 0 : allocation(OBJECT);
+        }
+        if (!hasEntries && value.length() < 128) {
+            return Long.BYTES + value.length() + 4; // it may share the key's allocation
+        }
+        return value.length() <= MAX_EMBEDDED_LENGTH
+                ? allocation(OBJECT + value.length() + 4)
+                : allocation(OBJECT) + sds(value.length());
+    }
+
+    /** What an element takes in the most compact encoding that it can have. */
+    long element(Family family, Text name, Text value) {
+        return switch (family) {
+            case HASH -> (sharesFieldNames ? 0 : text(family, name)) + text(family, value);
+            case SORTED_SET -> text(family, name) + 2;
+            case STREAM -> name.length();
+            default -> text(family, name);
+        };
+    }
+
+    private long text(Family family, Text text) {
+        PackingLimit limit = packing.get(family);
+        if (limit != null && text.length() > Math.max(128, limit.length)) {
+            return sds(text.length());
+        }
+        return inListpack(text);
+    }
+
+    static long inListpack(Text text) {
+        return text.isInteger() ? Math.max(2, text.length() * 2 / 5) : text.length() + 2;
+    }
+
+    /** What an element takes beyond {@link #element} in a hash table. */
+    long tableOverhead(Family family, Text name, Text value) {
+        if (!packing.containsKey(family)) {
+            return 0;
+        }
+        long entry = hasEntries ? allocation(DICT_ENTRY) : 0;
+        // Newer releases put a field and its value, or a member and its skip list node, into one allocation.
+        return TABLE_SHARE
+                - element(family, name, value)
+                + switch (family) {
+                    case HASH ->
+                        hasEntries
+                                ? entry + sds(name.length()) + sds(value.length())
+                                : Math.max(
+                                        element(family, name, value),
+                                        sharesFieldNames ? 0 : merged(name, value.length() + 2));
+                    case SORTED_SET -> hasEntries ? entry + sds(name.length()) + allocation(40) : merged(name, 32);
+                    case SET -> (packsListsAndSets ? 0 : entry) + sds(name.length());
+                    default -> throw new IllegalArgumentException(family + " has no table");
+                };
+    }
+
+    /** A large element has separate allocations, which may be rounded up by less. */
+    private long merged(Text name, long moreBytes) {
+        long bytes = name.length() + 2 + moreBytes;
+        return bytes <= 64 ? allocation(bytes) : Math.max(bytes, sds(name.length()));
+    }
+
+    /** @param assumeDefaults whether a hidden setting counts as its default, instead of as unlimited */
+    boolean isHashTable(Family family, long elements, long maxLength, boolean allIntegers, boolean assumeDefaults) {
+        PackingLimit limit = packing.get(family);
+        if (limit == null) {
+            return false;
+        }
+        if (assumeDefaults && maxIntsetEntries == Long.MAX_VALUE && (elements > 128 || maxLength > 64)) {
+            return true;
+        }
+        boolean isIntset = family == Family.SET && allIntegers && elements <= maxIntsetEntries;
+        return !isIntset && (elements > limit.entries || maxLength > limit.length);
+    }
+
+    /** A collection whose elements take so many bytes. */
+    long collection(Family family, long bytes, boolean isHashTable) {
+        return allocation(OBJECT)
+                + switch (family) {
+                    case LIST -> bytes + (packsListsAndSets ? 7 : 80);
+                    case STREAM -> bytes + 100;
+                    default -> isHashTable ? bytes + 48 : allocation(bytes + 7);
+                };
+    }
+
+    boolean sharesFieldNames() {
+        return sharesFieldNames;
+    }
+
+    boolean compressesLists() {
+        return compressesLists;
+    }
+
+    boolean compressesBitmaps() {
+        return compressesBitmaps;
+    }
+}
