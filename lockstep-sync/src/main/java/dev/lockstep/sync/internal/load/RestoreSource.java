@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.MomentChoice;
 import dev.lockstep.sync.internal.archive.PlainFolder;
 import dev.lockstep.sync.internal.archive.RestorePoint;
+import dev.lockstep.sync.internal.archive.StaleNote;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.nio.file.Path;
@@ -17,6 +18,8 @@ public record RestoreSource(BackupFolder backup, RestorePoint point) implements 
 
     @Override
     public List<ServerFiles> find(Consumer<String> warnings) {
+        StaleNote.read(backup.folder())
+                .ifPresent(reason -> warnings.accept("The latest moments of this backup are stale. " + reason));
         return point.files(warnings);
     }
 
