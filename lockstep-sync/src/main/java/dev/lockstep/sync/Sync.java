@@ -170,7 +170,7 @@ public final class Sync implements AutoCloseable {
 
     /**
      * Stops the copy after the transactions in flight are committed. It can be started again from there. If the last wait was a
-     * successful {@link #awaitInStep}, the copy counts as finished, and a backup of the target does not become stale.
+     * successful {@link #awaitInStep} within ten minutes, the copy counts as finished, and a backup of the target does not become stale.
      */
     @Override
     public void close() {

@@ -1,6 +1,7 @@
 package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
@@ -95,6 +96,10 @@ class AbandonedSourceIT {
     void aFlushWaitsUntilTheFormerPrimaryIsDemoted(Way way) throws Exception {
         try (Sync sync = Copies.inStep(settings(way), BOUND)) {
             abandonAndFlush(sync);
+            former.kill();
+            Copies.awaitTrouble(sync, BOUND, "To apply the flush");
+            assertThat(Copies.count(target, "order:")).isEqualTo(99);
+            former.restart();
             former.command("REPLICAOF", promoted.host(), "" + promoted.port());
             awaitInTarget("after");
             await().atMost(BOUND).until(() -> sync.progress().isInStep());
@@ -140,6 +145,8 @@ class AbandonedSourceIT {
                         BOUND)) {
             endpoint.moveTo(former);
             writeToFormerUntil(() -> sync.progress().toString().contains("now leads to another primary"));
+            assertThatThrownBy(() -> sync.cutOver(BOUND, () -> true, step -> {}))
+                    .hasMessageContaining("Do not switch");
             promoted.command("FLUSHALL");
             Copies.awaitTrouble(sync, BOUND, "the copy is paused");
             assertThat(Copies.count(target, "order:")).isEqualTo(1);
@@ -185,6 +192,11 @@ class AbandonedSourceIT {
             assertThat(running.warnings).anyMatch(text -> text.startsWith("The backup is stale"));
         }
         assertThat(BackupState.staleReason(directory).orElseThrow()).contains("restart backup");
+        assertThat(Restore.latest(directory)
+                        .to(Deployment.parse(Copies.slow(target.uri())))
+                        .check()
+                        .warnings())
+                .anyMatch(text -> text.contains("stale"));
         backup.once();
         assertThat(BackupState.staleReason(directory)).isEmpty();
     }

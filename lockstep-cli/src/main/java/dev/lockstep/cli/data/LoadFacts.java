@@ -49,8 +49,13 @@ record LoadFacts(
     void print(Output output) {
         files.forEach(file -> output.line("Read " + file));
         damage.forEach(place -> output.line("Left out: " + place + "."));
-        String what =
-                String.format(Locale.ROOT, "%,d keys and %,d commands (%s)", keys, commands, TypedSize.text(bytes));
+        String what = String.format(
+                Locale.ROOT,
+                "%,d keys%s and %,d commands (%s)",
+                keys,
+                commands == 0 ? "" : " in snapshots",
+                commands,
+                TypedSize.text(bytes));
         if (!loaded) {
             output.line("The files have " + what
                     + (memoryUnknown

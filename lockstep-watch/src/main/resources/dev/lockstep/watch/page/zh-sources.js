@@ -359,6 +359,10 @@ the source has no primary that answers
     {1} 仍是主节点，而当前同步的是 {2}，因此缺少前者的写入
 If your application uses it, restart {}
     如果应用使用前者，请重启 {1}
+the source was flushed while another primary got the application's writes
+    源端被清空时，应用的写入发往另一个主节点
+To apply the flush, make that one a replica, or restart sync with the source's own address
+    要执行这次清空，请把那个主节点改为副本，或用源端自己的地址重启 sync
 the copy is paused, so that a flush does not empty the target: {}
     同步已暂停，以免清库命令清空目标端：{1}
 {} now leads to another primary, whose writes this copy lacks

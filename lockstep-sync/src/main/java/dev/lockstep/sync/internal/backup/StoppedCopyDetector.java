@@ -8,11 +8,10 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Shard;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.BinaryOperator;
+import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -30,13 +29,37 @@ final class StoppedCopyDetector implements AutoCloseable {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
+    /** A process that keeps its lease for less than this may be in a crash loop. */
+    private static final Duration STABLE_AFTER = Duration.ofSeconds(45);
+
+    /** The time that one writer has been without its lease, over all its restarts since it was last stable. */
+    private static final class Downtime {
+        Duration total = Duration.ZERO;
+        Duration upFor = Duration.ZERO;
+        boolean isDown = true;
+        boolean isRepeated;
+
+        void update(boolean down, Duration elapsed) {
+            total = isDown && down ? total.plus(elapsed) : total;
+            upFor = isDown || down ? Duration.ZERO : upFor.plus(elapsed);
+            isRepeated |= down && !isDown;
+            isDown = down;
+        }
+
+        boolean isStale() {
+            return total.compareTo(RESTART_GRACE) >= 0 && (isDown || isRepeated);
+        }
+    }
+
     private final ServerAccess source;
     private final SourceNodes nodes;
     private final Consumer<String> events;
-    private final Map<CopyLiveness.Writer, Instant> missingSince = new LinkedHashMap<>();
+    private final Map<String, Downtime> byDescription = new LinkedHashMap<>();
     private Instant polledAt = Instant.EPOCH;
     private Duration interval = Duration.ZERO;
     private boolean answered;
+    private boolean refused;
+    private boolean wasCopy;
 
     StoppedCopyDetector(ServerAccess source, Consumer<String> events) {
         this.source = source;
@@ -48,20 +71,34 @@ final class StoppedCopyDetector implements AutoCloseable {
     @Nullable
     String poll(Instant now) throws InterruptedException {
         if (now.isBefore(polledAt) || !now.isBefore(polledAt.plus(interval))) {
+            Duration elapsed = now.isBefore(polledAt) ? Duration.ZERO : Duration.between(polledAt, now);
             polledAt = now;
-            List<CopyLiveness.Writer> missing =
-                    readWriters().stream().filter(writer -> !writer.hasLease()).toList();
-            missingSince.keySet().retainAll(missing);
-            missing.forEach(writer -> missingSince.merge(writer, now, BinaryOperator.minBy(Comparator.naturalOrder())));
+            readWriters().ifPresent(writers -> update(writers, elapsed));
         }
-        return missingSince.entrySet().stream()
-                .filter(entry -> !now.isBefore(entry.getValue().plus(RESTART_GRACE)))
-                .map(entry -> describe(entry.getKey()))
+        return byDescription.entrySet().stream()
+                .filter(entry -> entry.getValue().isStale())
+                .map(Map.Entry::getKey)
                 .findFirst()
                 .orElse(null);
     }
 
-    private List<CopyLiveness.Writer> readWriters() throws InterruptedException {
+    private void update(List<CopyLiveness.Writer> writers, Duration elapsed) {
+        byDescription
+                .keySet()
+                .retainAll(writers.stream().map(StoppedCopyDetector::describe).toList());
+        for (CopyLiveness.Writer writer : writers) {
+            Downtime downtime = byDescription.get(describe(writer));
+            if (downtime != null) {
+                downtime.update(!writer.hasLease(), elapsed);
+            } else if (!writer.hasLease()) {
+                byDescription.put(describe(writer), new Downtime());
+            }
+        }
+        byDescription.values().removeIf(downtime -> downtime.upFor.compareTo(STABLE_AFTER) >= 0);
+    }
+
+    /** Empty if the source refuses to tell, so that the last verdict stands. */
+    private Optional<List<CopyLiveness.Writer>> readWriters() throws InterruptedException {
         List<Shard> shards = source.shardsWithSlots();
         try {
             List<CopyLiveness.Writer> writers = shards.isEmpty()
@@ -69,20 +106,24 @@ final class StoppedCopyDetector implements AutoCloseable {
                     : CopyLiveness.read(nodes.of(shards.get(0).name()));
             answered = !shards.isEmpty();
             interval = writers.isEmpty() ? IDLE_INTERVAL : Duration.ZERO;
-            return writers;
+            refused = false;
+            wasCopy = !writers.isEmpty();
+            return Optional.of(writers);
         } catch (RetryLaterException e) { // a copy cannot renew its lease either, so its grace begins again
             nodes.close();
             answered = false;
             interval = Duration.ZERO;
+            return Optional.of(List.of());
         } catch (OperatorNeededException e) {
-            if (!interval.equals(REFUSED_INTERVAL)) {
+            if (!refused) {
                 events.accept("The backup cannot check whether its source is a copy whose sync has stopped: "
                         + e.getMessage());
             }
             answered = true;
-            interval = REFUSED_INTERVAL;
+            refused = true;
+            interval = wasCopy ? IDLE_INTERVAL : REFUSED_INTERVAL;
+            return Optional.empty();
         }
-        return List.of();
     }
 
     private static String describe(CopyLiveness.Writer writer) {
@@ -96,7 +137,7 @@ final class StoppedCopyDetector implements AutoCloseable {
 
     /** Whether a lease was missing at the last poll, however briefly. */
     boolean isLeaseMissing() {
-        return !missingSince.isEmpty();
+        return byDescription.values().stream().anyMatch(downtime -> downtime.isDown);
     }
 
     boolean hasAnswered() {

@@ -51,6 +51,9 @@ public final class RunningCopy implements AutoCloseable {
     private static final long POLL_MILLIS = 20;
     static final Duration REPORT_EVERY = Duration.ofSeconds(5);
 
+    /** A copy that runs on for longer after it has caught up is a standby. */
+    private static final Duration FINISH_WITHIN = Duration.ofMinutes(10);
+
     private final ServerAccess source;
     private final AbandonmentWatcher abandonment;
     private final CopyContext context;
@@ -71,6 +74,7 @@ public final class RunningCopy implements AutoCloseable {
 
     private volatile boolean expectsEndOfLease;
     private volatile boolean finished;
+    private volatile long inStepAt;
     private volatile @Nullable OrderReceiver orders;
 
     /**
@@ -212,12 +216,16 @@ public final class RunningCopy implements AutoCloseable {
             }
             Thread.sleep(POLL_MILLIS);
         }
+        inStepAt = context.now();
         return true;
     }
 
     /** Waits without a time limit, and says every few seconds what the copy is doing. */
     void awaitInStep(Consumer<String> steps) throws InterruptedException {
         while (!awaitInStep(REPORT_EVERY)) {
+            if (abandonment.problem() != null) {
+                MovedAddress.requireNone(source, "source"); // waiting would not cure that
+            }
             steps.accept("Waiting until the target has caught up: " + CutOverProgress.of(progress()));
         }
     }
@@ -317,7 +325,7 @@ public final class RunningCopy implements AutoCloseable {
     public void finish() {
         try {
             throwFailure();
-            finished = orders == null;
+            finished = orders == null && context.now() - inStepAt < FINISH_WITHIN.toNanos();
         } catch (RuntimeException e) {
             LOG.debug("The copy has failed after it had caught up", e);
         }

@@ -86,10 +86,12 @@ final class KeptKeys implements KeyWalk.Step {
                 text.append(String.format(Locale.ROOT, " and %,d more", group.count - NAMES_PER_TYPE));
             }
         });
-        text.append("\n--kept-keys FILE lists them all");
+        if (byType.values().stream().anyMatch(group -> group.count > NAMES_PER_TYPE)) {
+            text.append("\n--kept-keys FILE lists them all.");
+        }
         if (!byType.keySet().equals(Set.of("string"))) {
             text.append(
-                    ". Values are not merged: a queue or a counter that was created again lacks its earlier content."
+                    "\nValues are not merged: a queue or a counter that was created again lacks its earlier content."
                             + " See \"Queues and counters\" in docs/backup.md");
         }
         return Optional.of(text.toString());

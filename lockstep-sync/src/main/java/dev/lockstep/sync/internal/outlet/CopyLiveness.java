@@ -20,7 +20,11 @@ public final class CopyLiveness {
 
     private static final String RUNNING = "RUNNING:";
 
-    /** A process that has begun to copy, and has neither finished nor cut over. */
+    /**
+     * A process that has begun to copy, and has neither finished nor cut over.
+     *
+     * @param hasLease false also for a lease that is running out, which a restarted process takes over without a gap
+     */
     public record Writer(OwnKeys own, Member member, boolean hasLease) {}
 
     private CopyLiveness() {}
@@ -66,7 +70,7 @@ public final class CopyLiveness {
             Member member = new Member(index, count);
             if (fields.containsKey(RUNNING + member)) {
                 writers.add(new Writer(
-                        own, member, node.ask("PTTL", own.owner(member)).number(0) > 0));
+                        own, member, node.ask("PTTL", own.owner(member)).number(0) > LeaseWatch.LEASE_MILLIS / 2));
             }
         }
         return writers;

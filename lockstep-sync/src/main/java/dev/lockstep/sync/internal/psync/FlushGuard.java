@@ -49,7 +49,7 @@ final class FlushGuard {
 
     /** @throws RetryLaterException if the flush must wait. The next session resumes before it, or makes a full copy */
     void check() throws RetryLaterException, InterruptedException {
-        abandonment.checkNotAbandoned();
+        abandonment.checkBeforeFlush();
         // When the copy has returned to the URI's server, as after a restart, the spool still holds the other's flush.
         Shard current = shard.get();
         Set<String> histories = current == null ? Set.of() : ShardNodes.histories(current);

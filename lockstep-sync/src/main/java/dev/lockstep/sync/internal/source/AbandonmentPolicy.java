@@ -21,6 +21,7 @@ final class AbandonmentPolicy {
 
     private boolean abandoned;
     private boolean flushed;
+    private long flushedAt;
     private long uriWrittenAt;
     private long uriAnsweredAt;
 
@@ -36,15 +37,16 @@ final class AbandonmentPolicy {
         // A flush is a clean-up, and does not show which server the application uses.
         long maxIdleNanos = followed == Activity.WRITTEN ? SETTLE_NANOS : MAX_IDLE_NANOS;
         abandoned &= now - uriWrittenAt < maxIdleNanos && now - uriAnsweredAt < SETTLE_NANOS;
-        flushed = abandoned && (flushed || followed == Activity.FLUSHED);
+        flushedAt = followed == Activity.FLUSHED ? now : flushedAt;
+        flushed = (flushed || followed == Activity.FLUSHED) && (abandoned || now - flushedAt < SETTLE_NANOS);
     }
 
     boolean isAbandoned() {
         return abandoned;
     }
 
-    /** Whether the followed server has been flushed since it was abandoned. */
+    /** Whether the followed server has been flushed since it was abandoned, or just before. */
     boolean isFlushed() {
-        return flushed;
+        return abandoned && flushed;
     }
 }

@@ -15,6 +15,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Detects that a copy or a backup follows a promoted replica, while the application writes to the former primary that the URI names.
@@ -23,6 +25,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class AbandonmentWatcher implements AutoCloseable {
 
+    private static final Logger LOG = LoggerFactory.getLogger(AbandonmentWatcher.class);
     private static final long POLL_MILLIS = 500;
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
@@ -55,6 +58,9 @@ public final class AbandonmentWatcher implements AutoCloseable {
     private boolean addressHasMoved;
     private volatile @Nullable String problem;
 
+    /** Outlasts the problem: if the application's server dies next, the target has the last copy of its data. */
+    private volatile boolean holdsFlush;
+
     private AbandonmentWatcher(ServerAccess source, String command, LongSupplier clock) {
         this.source = source;
         this.command = command;
@@ -84,15 +90,23 @@ public final class AbandonmentWatcher implements AutoCloseable {
     private void pollUntilClosed() {
         try {
             while (true) {
-                Node followed = source.shards().get(0).primary();
-                if (followed != null && source.deployment().seeds().contains(followed.address())) {
-                    addressMoves.pollIfDue(followed, clock.getAsLong());
-                }
-                poll();
+                pollBoth();
                 Thread.sleep(POLL_MILLIS);
             }
         } catch (InterruptedException e) {
             // closed
+        }
+    }
+
+    private void pollBoth() throws InterruptedException {
+        try {
+            Node followed = source.shards().get(0).primary();
+            if (followed != null && source.deployment().seeds().contains(followed.address())) {
+                addressMoves.pollIfDue(followed, clock.getAsLong());
+            }
+            poll();
+        } catch (RuntimeException e) { // one odd reply must not freeze the verdict
+            LOG.warn("It could not be checked whether the source is abandoned: {}", e.toString());
         }
     }
 
@@ -128,6 +142,9 @@ public final class AbandonmentWatcher implements AutoCloseable {
             }
         }
         problem = found;
+        if (formerPrimaries.isEmpty() && !addressMoves.leadsElsewhere()) {
+            holdsFlush = false;
+        }
         if (splits.isEmpty()) {
             connections.close();
         }
@@ -154,14 +171,22 @@ public final class AbandonmentWatcher implements AutoCloseable {
     }
 
     /**
-     * Call it before a flush or a snapshot is applied. It polls first.
+     * Call it before a snapshot is applied. It polls first.
      *
      * @throws RetryLaterException while the followed server is abandoned
      */
     public synchronized void checkNotAbandoned() throws RetryLaterException, InterruptedException {
         poll();
-        if (problem != null) {
+        if (problem != null || holdsFlush) {
             throw paused();
+        }
+    }
+
+    /** The same before a flush, which then waits until the other primary is demoted. */
+    public synchronized void checkBeforeFlush() throws RetryLaterException, InterruptedException {
+        poll();
+        if (problem != null || holdsFlush) {
+            throw holdFlush();
         }
     }
 
@@ -172,25 +197,36 @@ public final class AbandonmentWatcher implements AutoCloseable {
      * @throws RetryLaterException while the followed server is abandoned, if it may have been flushed since
      */
     public void checkNotFlushed(boolean deletes) throws RetryLaterException, InterruptedException {
-        if (problem == null && !(deletes && isStandalone())) {
+        if (problem == null && !holdsFlush && !(deletes && isStandalone())) {
             return;
         }
         synchronized (this) {
             poll();
-            if (deletes && addressHasMoved) { // no new connection can ask the followed server about flushes
-                throw paused();
+            // After a move, no new connection can ask the followed server about flushes.
+            if (holdsFlush
+                    || (deletes && addressHasMoved)
+                    || splits.values().stream().anyMatch(split -> split.policy.isFlushed())) {
+                throw holdFlush();
             }
-            for (Split split : splits.values()) {
-                if (split.policy.isFlushed()
-                        || (deletes && split.policy.isAbandoned() && !split.followedProbe.seesFlushes())) {
-                    throw paused();
-                }
+            if (deletes
+                    && splits.values().stream()
+                            .anyMatch(split -> split.policy.isAbandoned() && !split.followedProbe.seesFlushes())) {
+                throw paused();
             }
         }
     }
 
+    private RetryLaterException holdFlush() {
+        holdsFlush = true;
+        return paused();
+    }
+
     private RetryLaterException paused() {
-        return new RetryLaterException("the copy is paused, so that a flush does not empty the target: " + problem);
+        return new RetryLaterException(
+                "the copy is paused, so that a flush does not empty the target: "
+                        + (problem != null
+                                ? problem
+                                : "the source was flushed while another primary got the application's writes. To apply the flush, make that one a replica, or restart sync with the source's own address"));
     }
 
     /** Its connections end with the {@link ServerAccess}. */

@@ -15,11 +15,16 @@ final class AddressMoveDetector {
 
     private static final long INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(5);
 
+    /** An address that has led elsewhere and back so often belongs to a load balancer. */
+    private static final int MAX_RETURNS = 2;
+
     private final SourceNodes connections;
     private AbandonmentPolicy policy = new AbandonmentPolicy();
     private WriteProbe probe;
     private long polledAt;
     private @Nullable String followedRunId;
+    private int returns;
+    private volatile @Nullable String otherRunId;
     private volatile @Nullable String abandonedRunId;
 
     /** @param connections not shared, since each poll needs a new connection */
@@ -36,14 +41,19 @@ final class AddressMoveDetector {
         }
         polledAt = now;
         if (!runId.equals(followedRunId)) {
+            returns = 0;
             reset(runId);
         }
         Activity activity = Activity.UNREACHABLE;
         try (connections) {
             String reached =
                     connections.of(followed).ask("INFO", "server").info().field("run_id");
-            if (reached == null || reached.equals(runId)) {
+            if (reached == null || reached.equals(runId) || returns >= MAX_RETURNS) {
+                returns += otherRunId == null ? 0 : 1;
                 reset(runId);
+            } else if (!reached.equals(otherRunId)) {
+                reset(runId);
+                otherRunId = reached;
             } else {
                 activity = probe.poll(followed);
             }
@@ -56,11 +66,17 @@ final class AddressMoveDetector {
 
     private void reset(String runId) {
         followedRunId = runId;
+        otherRunId = null;
         policy = new AbandonmentPolicy();
         probe = new WriteProbe(connections, null);
     }
 
     boolean isAbandoned(Node followed) {
         return followed.runId() != null && followed.runId().equals(abandonedRunId);
+    }
+
+    /** Whether the last connection that succeeded reached another server. */
+    boolean leadsElsewhere() {
+        return otherRunId != null;
     }
 }

@@ -27,6 +27,7 @@ final class WriteProbe {
     }
 
     Activity poll(Node node) throws InterruptedException {
+        hasCommandStats = false;
         try {
             return node.reachable() ? read(connections.of(node)) : Activity.UNREACHABLE;
         } catch (RetryLaterException | OperatorNeededException e) {
@@ -66,7 +67,7 @@ final class WriteProbe {
         return written ? Activity.WRITTEN : Activity.IDLE;
     }
 
-    /** Whether {@link #poll} can tell a flush from other writes. */
+    /** Whether the last {@link #poll} could tell a flush from other writes. */
     boolean seesFlushes() {
         return hasCommandStats;
     }

@@ -13,6 +13,7 @@ import dev.lockstep.sync.Member;
 import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncSettings;
 import dev.lockstep.sync.Way;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
@@ -163,5 +164,25 @@ class StalenessReportIT implements BackupListener {
         target.primary().command("ACL", "SETUSER", "copier", "-hgetall");
         assertThat(reasonAfter(4_000)).isEmpty();
         assertThat(messages).filteredOn(text -> text.contains("HGETALL")).hasSize(1);
+    }
+
+    @Test
+    void aCrashLoopAndARefusedCheckDoNotHideAStoppedCopy() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone().start()) {
+            follow(copyOf(source).way(Way.KEY_BY_KEY)).close();
+        }
+        String lease = OwnKeys.UNNAMED.owner();
+        for (int start = 0; start < 6; start++) {
+            target.primary().command("DEL", lease);
+            reasonAfter(5);
+            target.primary().command("SET", lease, "restarted", "EX", "600");
+            reasonAfter(3);
+        }
+        assertThat(reasonAfter(1)).contains("has stopped");
+
+        target.primary().command("ACL", "SETUSER", "copier", "-hgetall");
+        assertThat(reasonAfter(60)).contains("has stopped");
+        target.primary().command("ACL", "SETUSER", "copier", "+hgetall");
+        assertThat(reasonAfter(60)).isEmpty();
     }
 }

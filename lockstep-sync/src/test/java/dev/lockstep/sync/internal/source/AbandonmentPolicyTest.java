@@ -21,7 +21,8 @@ class AbandonmentPolicyTest {
         "0 WRITTEN FLUSHED; 3600 IDLE IDLE, false, false",
         "0 WRITTEN FLUSHED; 100 IDLE IDLE; 129 UNREACHABLE IDLE, true, true",
         "0 WRITTEN FLUSHED; 100 IDLE IDLE; 130 UNREACHABLE IDLE, false, false",
-        "0 IDLE FLUSHED; 1 WRITTEN IDLE, true, false"
+        "0 IDLE FLUSHED; 1 WRITTEN IDLE, true, true",
+        "0 IDLE FLUSHED; 30 IDLE IDLE; 31 WRITTEN IDLE, true, false"
     })
     void aServerIsAbandonedOnlyWhileTheOtherGetsTheWrites(String polls, boolean abandoned, boolean flushed) {
         AbandonmentPolicy policy = new AbandonmentPolicy();
