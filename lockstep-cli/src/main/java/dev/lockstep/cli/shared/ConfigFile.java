@@ -12,8 +12,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.api.YamlUnicodeReader;
@@ -41,14 +43,21 @@ final class ConfigFile {
     /** Tabs, and the no-break, ideographic and zero-width spaces that come with text from a web page or a chat. */
     private static final String BLANK = "[\\h\\u200B\\u2060\\uFEFF]";
 
-    /** The blanks around a key and before its value, and at the end of a line. The parser knows only spaces there. */
-    private static final Pattern MARGIN =
-            Pattern.compile("(?m)^_*+(?:(['\"]?)[\\w-]++\\1_*+:|-)?_*+|(?<!_)_++$".replace("_", BLANK));
+    /** What precedes a value on its line, and what follows it. The parser refuses tabs there. */
+    private static final Pattern MARGIN = Pattern.compile("(?m)^[ \t]*+(?:[\\w-]++:|-)?[ \t]*+|\t++(?= *+(?:#|$))");
 
-    /** Quoted text (group 1), which stays as it is, or blanks beside the signs of a list and before a comment. */
-    private static final Pattern SEPARATOR = Pattern.compile(
-            ("(?<=_|[,\\[])((?:'[^'\n]*+')++|\"(?:[^\"\\\\\n]++|\\\\.)*+\")" + "|(?<=[,\\[])_++|(?<!_)_++(?=[,\\]#])")
-                    .replace("_", BLANK));
+    private static final String QUOTED = "(?:(?:'[^']*+')++|\"(?:[^\"\\\\]++|\\\\(?s:.))*+\")";
+    private static final String QUOTED_ITEM = "(?<=_|[,\\[\n])" + QUOTED;
+
+    /** A key or a dash, and its value. A flow list or quoted text is delimited. Any other value includes the lines indented below it. */
+    private static final Pattern LINE =
+            withBlanks("(?m)^(?<indent> *+)(?<key>_*+(?:['\"]?[\\w-]++['\"]?_*+:|-)(?=_|$))?(?<gap>_*+)"
+                    + "(?:(?<delimited>(?:\\[(?:" + QUOTED_ITEM + "| #.*+|[^\\[\\]])*+]|" + QUOTED + ")?_*+)(?=#|$)"
+                    + "|(?<plain>.++(?:(?:\\R_*+$)*+\\R\\k<indent> .*+)*+))");
+
+    /** In a delimited value: quoted text (group 1), or blanks beside the signs of a list and at the end. */
+    private static final Pattern SEPARATOR =
+            withBlanks("(\\A" + QUOTED + "|" + QUOTED_ITEM + ")|(?<=[,\\[\n])_++|(?<!_)_++(?=[,\\]]|\\z)");
 
     /**
      * One key of the file.
@@ -102,11 +111,30 @@ final class ConfigFile {
         return entries;
     }
 
+    private static Pattern withBlanks(String regex) {
+        return Pattern.compile(regex.replace("_", BLANK));
+    }
+
+    /** Replaces the blanks that are syntax with spaces. Those of a value stay, since a Redis key may have them. */
     private static String withPlainSpaces(String yaml) {
-        String trimmed = MARGIN.matcher(yaml).replaceAll(margin -> plainSpaces(margin.group()));
-        return SEPARATOR
-                .matcher(trimmed)
-                .replaceAll(match -> match.group(1) != null ? "$1" : plainSpaces(match.group()));
+        Matcher line = LINE.matcher(
+                MARGIN.matcher(yaml).replaceAll(margin -> margin.group().replace('\t', ' ')));
+        StringBuilder result = new StringBuilder();
+        while (line.find()) {
+            String key = Objects.requireNonNullElse(line.group("key"), "");
+            String gap = line.group("gap");
+            String value = line.group("plain");
+            if (value == null) {
+                value = SEPARATOR
+                        .matcher(line.group("delimited"))
+                        .replaceAll(match -> match.group(1) != null ? "$1" : plainSpaces(match.group()));
+            } else if (key.isEmpty() || (key.equals(plainSpaces(key)) && gap.startsWith(" "))) {
+                continue; // valid YAML, in which any further blank belongs to the value
+            }
+            line.appendReplacement(
+                    result, Matcher.quoteReplacement(line.group("indent") + plainSpaces(key + gap) + value));
+        }
+        return line.appendTail(result).toString();
     }
 
     private static String plainSpaces(String text) {

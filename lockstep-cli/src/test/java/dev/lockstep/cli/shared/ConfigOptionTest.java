@@ -160,12 +160,35 @@ class ConfigOptionTest {
     @ValueSource(strings = {"\u00A0", "\u202F", "\u2007", "\u3000", " \u200B", "\uFEFF ", "\t"})
     void anyKindOfSpaceSeparatesAndStaysWithinQuotes(String space) throws IOException {
         String lines =
-                "rate_:_5_\n_\ncopy-name:_name_#_why\ninclude:_\n__-_a_\n\"exclude\":_[_b_,_'c,_d_#'_,_\"_e\"]_\n";
+                "rate_:_5\n_\ncopy-name:_'name'_#_why\ninclude:_\n__-_a\n\"exclude\":_[_b_,_'c,_d_]'_,_\"_e\"]_\n";
         ParseResult parsed = parse("sync", "--config", file(PAIR + lines.replace("_", space)));
         assertThat(values(parsed, "--rate")).containsExactly("5");
         assertThat(values(parsed, "--copy-name")).containsExactly("name");
         assertThat(values(parsed, "--include")).containsExactly("a");
-        assertThat(values(parsed, "--exclude")).containsExactly("b", "c,_d_#".replace("_", space), space + "e");
+        assertThat(values(parsed, "--exclude")).containsExactly("b", "c,_d_]".replace("_", space), space + "e");
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "a,\u3000b*",
+                "tag\u00A0#1*",
+                "a[\u00A0b\u3000]*",
+                "a,\tb",
+                "a\u00A0",
+                "\u00A0a",
+                "a,\u200Bb",
+                "a:\u00A0b"
+            })
+    void anUnquotedValueKeepsItsBlanks(String value) throws IOException {
+        for (String key : List.of("include: ", "include:\n  - ", "include: |\n  ")) {
+            assertThat(new ConfigFile(Path.of(file(key + value + "\nrate:\u00A05\n")), label -> label)
+                            .read()
+                            .get(0)
+                            .values())
+                    .as(key)
+                    .containsExactly(value);
+        }
     }
 
     @Test
