@@ -28,6 +28,13 @@ public final class Retention {
 
     private static final String RELEASED = ".released";
 
+    /** How well the start of a loss is known, best first. */
+    private enum Precision {
+        SECONDS,
+        MINUTES,
+        HOURS
+    }
+
     private final BackupFolder backup;
     private final List<MomentFile> moments;
     private final Set<Path> runs = new HashSet<>();
@@ -80,30 +87,45 @@ public final class Retention {
     }
 
     /**
-     * The candidates of the largest sudden loss, and of the largest loss of any kind. A daily decline by half counts as a slow loss and begins at
-     * the peak, so it would otherwise displace every restart and flush.
+     * The candidates of the largest loss of at least each precision. A daily decline by half counts as a loss and begins at the peak, so it would
+     * otherwise displace every other.
      */
     static List<Timeline.Stretch> pinned(Timeline timeline) {
-        return Stream.concat(largestLoss(timeline, true).stream(), largestLoss(timeline, false).stream())
+        return Stream.of(Precision.values())
+                .flatMap(precision -> largestLoss(timeline, precision).stream())
                 .flatMap(one -> Stream.concat(Stream.of(one), timeline.candidatesWith(one).stream()))
                 .distinct()
                 .toList();
     }
 
     /** The moment with the most keys before a loss of most of them, of those that nobody has released. */
-    private static Optional<Timeline.Stretch> largestLoss(Timeline timeline, boolean onlySudden) {
+    private static Optional<Timeline.Stretch> largestLoss(Timeline timeline, Precision minPrecision) {
         return timeline.named().stream()
-                .filter(one -> mayBePinned(one.file(), onlySudden))
+                .filter(one ->
+                        mayBePinned(one.file()) && precision(timeline, one).compareTo(minPrecision) <= 0)
                 .reduce((earlier, later) ->
                         later.last().keys() >= earlier.last().keys() ? later : earlier);
     }
 
-    private static boolean mayBePinned(MomentFile file, boolean onlySudden) {
+    private static Precision precision(Timeline timeline, Timeline.Stretch moment) {
+        RecordedIncident incident = moment.file().incident();
+        if (incident != null && incident.candidate() == LossCandidate.LAST) {
+            return Precision.SECONDS;
+        }
+        List<Instant> times = timeline.candidatesWith(moment).stream()
+                .map(one -> one.last().time())
+                .toList();
+        return times.size() > 1
+                        && Duration.between(times.get(0), times.get(times.size() - 1))
+                                        .toHours()
+                                == 0
+                ? Precision.MINUTES
+                : Precision.HOURS;
+    }
+
+    private static boolean mayBePinned(MomentFile file) {
         RecordedIncident incident = file.incident();
-        return incident != null
-                && incident.lostMost()
-                && (!onlySudden || incident.candidate() == LossCandidate.LAST)
-                && Files.notExists(released(file));
+        return incident != null && incident.lostMost() && Files.notExists(released(file));
     }
 
     /** The name of the larger loss that keeps a moment from being pinned. */
@@ -111,10 +133,10 @@ public final class Retention {
         Timeline timeline = backup.timeline();
         return timeline.named().stream()
                 .filter(one -> one.file().name().equals(name)
-                        && mayBePinned(one.file(), false)
+                        && mayBePinned(one.file())
                         && !pinned(timeline).contains(one))
                 .findFirst()
-                .flatMap(one -> largestLoss(timeline, mayBePinned(one.file(), true)))
+                .flatMap(one -> largestLoss(timeline, precision(timeline, one)))
                 .map(timeline::uniqueName);
     }
 
@@ -123,17 +145,14 @@ public final class Retention {
     }
 
     /**
-     * Lets the moment before a loss expire as any other, with the other candidate of that loss. A backup may be running.
+     * Lets the moment before a loss expire as any other, with the other candidates of that loss. A backup may be running.
      *
      * @throws OperatorNeededException if there is no such moment
      */
     public static void release(BackupFolder backup, String name) throws IOException {
         Timeline timeline = backup.timeline();
-        List<RecordedIncident> losses = Stream.concat(
-                        backup.files().named.stream().filter(file -> file.name().equals(name)),
-                        timeline.named().stream()
-                                .filter(one -> timeline.uniqueName(one).equals(name))
-                                .map(Timeline.Stretch::file))
+        List<RecordedIncident> losses = backup.files().named.stream()
+                .filter(file -> timeline.uniqueName(file).equals(name))
                 .flatMap(file -> Stream.ofNullable(file.incident()))
                 .toList();
         if (losses.isEmpty()) {
@@ -141,7 +160,7 @@ public final class Retention {
                     + "' before a loss of keys. "
                     + pinned(timeline).stream()
                             .findFirst()
-                            .map(one -> "The pinned one is " + one.file().name())
+                            .map(one -> "The pinned one is " + timeline.uniqueName(one))
                             .orElse("No moment is pinned"));
         }
         for (MomentFile file : backup.files().named) {

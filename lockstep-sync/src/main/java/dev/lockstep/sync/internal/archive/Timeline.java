@@ -144,7 +144,11 @@ final class Timeline {
 
     /** The name of a named moment. 9335e109 could store one name for several losses; the later ones get {@code #2} and so on. */
     String uniqueName(Stretch moment) {
-        return numberedNames.getOrDefault(moment.file.path(), moment.file.name());
+        return uniqueName(moment.file);
+    }
+
+    String uniqueName(MomentFile file) {
+        return numberedNames.getOrDefault(file.path(), file.name());
     }
 
     /** The named moments of the same loss as this one, itself included, oldest first. */

@@ -57,6 +57,16 @@ final class Incidents {
         }
     }
 
+    private record NamedFlush(RecordedMoment moment, RecordedIncident incident) {
+
+        /** The moment before a flush is more precise than one with about as many keys, unless that precedes an earlier step. */
+        boolean supersedes(LossCandidate candidate, RecordedMoment other) {
+            return moment.keys() >= other.keys() - other.keys() / 10
+                    && (candidate != LossCandidate.EARLIEST
+                            || !other.time().isBefore(moment.time().minus(GATHERING)));
+        }
+    }
+
     private final List<Flush> flushes = new ArrayList<>();
     private final List<Loss> losses = new ArrayList<>();
     private final Map<String, Instant> flushedAt = new HashMap<>();
@@ -130,6 +140,7 @@ final class Incidents {
         }
         boolean lostMost = lost.stream().anyMatch(Loss::lostMost);
         RecordedMoment beforeFlush = flushed.isEmpty() ? null : before(flushed, backup);
+        NamedFlush namedFlush = null;
         if (beforeFlush != null) {
             long left = backup.lastBefore((moment, runs) -> true)
                     .map(RecordedMoment::keys)
@@ -147,11 +158,12 @@ final class Incidents {
                     incident);
             warnings.accept(incident.what() + ", seen at " + incident.time()
                     + advice(LossCandidate.LAST, name, beforeFlush) + expiryNote(backup, name));
+            namedFlush = new NamedFlush(beforeFlush, incident);
         } else if (!flushed.isEmpty()) {
             warnings.accept(flushed.get(0).what() + NO_MOMENT);
         }
         for (Loss loss : lost) {
-            nameMomentsBefore(loss, beforeFlush, backup, warnings);
+            nameMomentsBefore(loss, namedFlush, backup, warnings);
         }
         synchronized (this) {
             flushes.subList(0, flushed.size()).clear();
@@ -166,21 +178,24 @@ final class Incidents {
     }
 
     private static void nameMomentsBefore(
-            Loss loss, @Nullable RecordedMoment beforeFlush, BackupFolder backup, Consumer<String> warnings)
-            throws IOException {
+            Loss loss, @Nullable NamedFlush flush, BackupFolder backup, Consumer<String> warnings) throws IOException {
         Map<LossCandidate, RecordedMoment> candidates = candidatesOf(loss, backup);
         if (candidates.isEmpty()) {
             warnings.accept(loss.what() + NO_MOMENT);
         }
-        // The moment before a flush is more precise than one with about as many keys.
-        candidates
-                .values()
-                .removeIf(moment -> beforeFlush != null && beforeFlush.keys() >= moment.keys() - moment.keys() / 10);
-        LossCandidate preferred = loss.isSudden() ? LossCandidate.LAST : LossCandidate.EARLIEST;
+        LossCandidate preferred = loss.candidates().keySet().iterator().next();
+        RecordedIncident cause = new RecordedIncident(loss.time(), loss.what(), loss.lostMost(), preferred);
+        if (flush != null) {
+            candidates.entrySet().removeIf(entry -> flush.supersedes(entry.getKey(), entry.getValue()));
+            if (!candidates.containsKey(preferred)) {
+                cause = flush.incident; // so that the other candidates are pinned and released with the flush
+            }
+        }
         String firstName = null;
         StringBuilder text = new StringBuilder(loss.what() + ", seen at " + loss.time());
         for (Map.Entry<LossCandidate, RecordedMoment> entry : candidates.entrySet()) {
-            RecordedIncident incident = new RecordedIncident(loss.time(), loss.what(), loss.lostMost(), entry.getKey());
+            RecordedIncident incident =
+                    new RecordedIncident(cause.time(), cause.what(), cause.lostMost(), entry.getKey());
             String wanted = MomentLog.nameOf(RecordedIncident.BEFORE_LOSS, loss.time())
                     + (entry.getKey() == preferred ? "" : "-" + incident.candidateWord());
             String name = add(backup, wanted, entry.getValue(), incident);
@@ -195,21 +210,17 @@ final class Incidents {
     /** The sound moments to name, the preferred one first. */
     private static Map<LossCandidate, RecordedMoment> candidatesOf(Loss loss, BackupFolder backup) throws IOException {
         Map<LossCandidate, RecordedMoment> candidates = new EnumMap<>(LossCandidate.class);
-        RecordedMoment latest = backup.momentOrEarlier(
-                        loss.latest().time(), loss.latest().keys())
-                .orElse(null);
-        if (latest == null) {
+        if (backup.momentOrEarlier(loss.latest().time(), loss.latest().keys()).isEmpty()) {
             return candidates;
         }
-        candidates.put(loss.isSudden() ? LossCandidate.LAST : LossCandidate.LATEST, latest);
-        KeyCounts.Sample earliest = loss.earliest();
-        if (earliest != null) {
-            backup.momentOrEarlier(earliest.time(), earliest.keys())
+        for (Map.Entry<LossCandidate, KeyCounts.Sample> entry :
+                loss.candidates().entrySet()) {
+            backup.momentOrEarlier(entry.getValue().time(), entry.getValue().keys())
                     .or(() -> backup.periods().stream()
                             .map(BackupFolder.Period::first)
                             .findFirst()) // it has expired
-                    .filter(moment -> !moment.equals(latest))
-                    .ifPresent(moment -> candidates.put(LossCandidate.EARLIEST, moment));
+                    .filter(moment -> !candidates.containsValue(moment))
+                    .ifPresent(moment -> candidates.put(entry.getKey(), moment));
         }
         return candidates;
     }

@@ -4,12 +4,17 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** A time series of a source's key count, with the searches that find where a drop began. Samples are addressed by index. Not thread-safe. */
 final class KeyCounts {
     /** Consecutive moments that are further apart have a gap between them. */
     private static final long MAX_INTERVAL_MILLIS = 2_000;
+
+    private static final int NOISE_SAMPLES = 120;
+    private static final int MIN_NOISE_SAMPLES = 10;
+    private static final long MAX_STEP_MILLIS = 10_000;
 
     /** @param elapsedMillis since the first sample. It grows even if the clock is set back */
     record Sample(long epochMillis, long elapsedMillis, long keys) {
@@ -64,15 +69,64 @@ final class KeyCounts {
 
     /** The last sample with the highest count, both bounds included. */
     int peak(int from, int to) {
-        int peak = from;
+        return startOfDecline(0, from, to);
+    }
+
+    /** The sample from which the decline until {@code to} exceeds a rate by the most keys. Pauses and changes of its rate do not matter. */
+    int startOfDecline(double keysPerMilli, int from, int to) {
+        int start = from;
         for (int i = from; i <= to; i++) {
-            peak = keys(i) >= keys(peak) ? i : peak;
+            start = lostBeyond(keysPerMilli, start, i) <= 0 ? i : start;
         }
-        return peak;
+        return start;
+    }
+
+    /** How many more keys were lost between two samples than a rate explains. */
+    double lostBeyond(double keysPerMilli, int from, int to) {
+        return keys(from) - keys(to) - keysPerMilli * millisBetween(from, to);
+    }
+
+    double lostPerMilli(int from, int to) {
+        return (double) (keys(from) - keys(to)) / Math.max(1, millisBetween(from, to));
+    }
+
+    /** A bound on the jitter of the count before a sample, in keys. The median of second differences ignores trends and single steps. */
+    long noise(int before) {
+        long[] differences = IntStream.range(Math.max(1, before - NOISE_SAMPLES), before)
+                .mapToLong(i -> Math.abs(keys(i - 1) - 2 * keys(i) + keys(i + 1)))
+                .sorted()
+                .toArray();
+        return differences.length < MIN_NOISE_SAMPLES ? 0 : 4 * differences[differences.length / 2];
+    }
+
+    /** The largest rise that ends at {@code to}. */
+    long rise(int from, int to) {
+        return keys(to)
+                - IntStream.rangeClosed(from, to).mapToLong(this::keys).min().orElseThrow();
+    }
+
+    /** The sample before the first step down by over {@code minKeys} beyond a rate; {@code to} if there is none. */
+    int beforeFirstStep(long minKeys, double keysPerMilli, int from, int to) {
+        for (int end = from + 1; end <= to; end++) {
+            int start = startOfDecline(keysPerMilli, Math.max(from, firstWithin(MAX_STEP_MILLIS, end - 1)), end);
+            if (lostBeyond(keysPerMilli, start, end) > minKeys) {
+                return start;
+            }
+        }
+        return to;
+    }
+
+    /** The last sample that has lost at most {@code maxKeys} beyond a rate since {@code from}. */
+    int lastBeforeFall(long maxKeys, double keysPerMilli, int from, int to) {
+        int last = to;
+        while (last > from && lostBeyond(keysPerMilli, from, last) > maxKeys) {
+            last--;
+        }
+        return last;
     }
 
     /** The last sample up to {@code to} that has so many keys; {@code from} if no later one has. */
-    int lastWithAtLeast(long keys, int from, int to) {
+    private int lastWithAtLeast(long keys, int from, int to) {
         int last = to;
         while (last > from && keys(last) < keys) {
             last--;

@@ -1,11 +1,16 @@
 package dev.lockstep.sync.internal.backup;
 
+import dev.lockstep.sync.LossCandidate;
 import dev.lockstep.sync.internal.archive.RecordedIncident;
 import dev.lockstep.sync.internal.archive.RecordedMoment;
 import dev.lockstep.sync.internal.backup.KeyCounts.Drop;
 import dev.lockstep.sync.internal.backup.KeyCounts.Sample;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.EnumMap;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -15,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A loss is <i>pending</i> once the count is below half of its peak within a day. It is reported when the count stops falling, so that
  * one deletion is one loss. The peak says little about when the loss began, since counts rise and fall by themselves. So a sudden drop is
- * followed back to its start. A slow one cannot be told from expiry, and gets an earliest and a latest candidate.
+ * followed back to its start. Where the counts leave the start open, the loss gets an earliest and a latest candidate.
  */
 final class LossDetector {
     /** It is no incident if a source takes longer than this to lose half of its keys. */
@@ -40,21 +45,24 @@ final class LossDetector {
     /** A drop of 2% a second belongs to the loss right after it, however much steeper that is. */
     private static final double ADJOINING_RATE = 0.02 / 1_000;
 
-    /**
-     * @param latest the last moment before a sudden loss, or the latest candidate for a slow one
-     * @param earliest null unless the loss may have begun before {@code latest}
-     */
-    record Loss(
-            Instant time,
-            String what,
-            boolean lostMost,
-            boolean isSudden,
-            Sample latest,
-            @Nullable Sample earliest) {
+    /** The daily cycle is assumed to take at most this share of the peak in each millisecond: 20% an hour. */
+    private static final double CYCLE_RATE = 0.2 / 3_600_000;
+
+    /** A step down within this time before a deletion may be its first stage. */
+    private static final Duration STAGE_WINDOW = Duration.ofMinutes(5);
+
+    private static final int MIN_STEP_KEYS = 10;
+
+    /** @param candidates at least one, the preferred one first */
+    record Loss(Instant time, String what, boolean lostMost, Map<LossCandidate, Sample> candidates) {
+
+        Sample latest() {
+            return Collections.max(candidates.values(), Comparator.comparingLong(Sample::elapsedMillis));
+        }
 
         /** Whether an incident of an earlier process covers it. A replay sees a shard's restart later: at its first sound moment. */
         boolean isCoveredBy(Instant incident) {
-            return lostMost ? !incident.isBefore(time) : incident.isAfter(latest.time());
+            return lostMost ? !incident.isBefore(time) : incident.isAfter(latest().time());
         }
     }
 
@@ -111,6 +119,9 @@ final class LossDetector {
         boolean hasNewHistory = !moment.histories().containsAll(before.histories());
         Optional<String> emptiedShard = hasNewHistory ? emptiedShard(before, moment) : Optional.empty();
         boolean isRestart = emptiedShard.isPresent() || (hasNewHistory && 2 * keys < before.keys());
+        if (isRestart && pending != null && !pending.isRestart) {
+            reportIfEnded(Instant.MAX); // the restart is a loss of its own
+        }
         Pending loss = pending;
         if (loss != null) {
             double minLost = ONGOING_RATE * counts.keys(loss.crossing - 1) * counts.millisBetween(loss.end, index);
@@ -121,9 +132,9 @@ final class LossDetector {
             pending = new Pending(index, index, isRestart);
             return;
         }
-        if (loss == null || (!loss.isRestart && moment.shards().size() > 1)) {
-            emptiedShard.ifPresent(
-                    what -> listener.accept(new Loss(moment.time(), what, false, true, counts.get(index - 1), null)));
+        if (loss == null) {
+            emptiedShard.ifPresent(what -> listener.accept(
+                    new Loss(moment.time(), what, false, Map.of(LossCandidate.LAST, counts.get(index - 1)))));
         }
     }
 
@@ -165,73 +176,175 @@ final class LossDetector {
     /** Empty if it only continues the last loss. */
     private Optional<Loss> locate(Pending loss) {
         if (loss.isRestart) {
-            return Optional.of(afterSuddenDrop(loss, loss.crossing - 1));
+            int last = loss.crossing - 1;
+            return Optional.of(suddenLoss(loss, beforeLargeDrop(last), last, last));
+        }
+        long remaining = counts.keys(loss.crossing - 1);
+        Drop drop = counts.shortestDrop(remaining / 4, SUDDEN_DROP, baseline, loss.crossing, loss.end);
+        int minStart = baseline;
+        int onset = onset(baseline, loss.end);
+        if (baseline > 0 && counts.millisBetween(baseline, onset) <= SUDDEN_DROP.toMillis()) {
+            int lastOnset = onset(counts.firstWithin(STEEP_DROP.toMillis(), baseline), baseline);
+            if (!standsOut(lastOnset, baseline)) {
+                // The last loss was the daily decline, and this one may have begun just before it was reported.
+                minStart = counts.firstWithin(STAGE_WINDOW.toMillis(), lastOnset);
+                onset = onset(minStart, loss.end);
+            } else if (isSimilarRate(counts.lostPerMilli(lastOnset, baseline), counts.lostPerMilli(baseline, loss.end))
+                    && (drop == null || isSimilarRate(drop.keysPerMilli(), counts.lostPerMilli(baseline, loss.end)))) {
+                return Optional.empty();
+            }
         }
         if (baseline > 0 && counts.continuesDecline(baseline, loss.end)) {
             return Optional.empty();
         }
-        long remaining = counts.keys(loss.crossing - 1);
-        Drop drop = counts.shortestDrop(remaining / 4, SUDDEN_DROP, baseline, loss.crossing, loss.end);
         if (drop == null) {
-            return Optional.of(describe(loss, false, latestCandidate(loss), earliestCandidate(loss)));
+            return Optional.of(slowLoss(loss, onset, minStart));
         }
         double minRate = Math.min(drop.keysPerMilli() / 3, ADJOINING_RATE * remaining);
-        int start = counts.startOfDrop(drop.from(), minRate, MAX_PAUSE.toMillis(), baseline);
-        if (baseline > 0
-                && start == baseline
+        int start = counts.startOfDrop(drop.from(), minRate, MAX_PAUSE.toMillis(), minStart);
+        if (minStart > 0
+                && start == minStart
                 && counts.millisBetween(start, start + 1) <= MAX_PAUSE.toMillis()
                 && counts.keys(start - 1) > counts.keys(start)) {
             return Optional.empty();
         }
-        return Optional.of(afterSuddenDrop(loss, counts.beforeHiddenDeletions(start, baseline)));
+        if (drop.millis() > MAX_PAUSE.toMillis() && wasDeclining(onset, start, loss.end)) {
+            return Optional.of(slowLoss(loss, onset, minStart)); // the drop is only the fastest part of a decline
+        }
+        return Optional.of(deletion(loss, start, drop.keysPerMilli() / 3, minStart));
     }
 
-    private Loss afterSuddenDrop(Pending loss, int start) {
-        Drop earlier = start == baseline
+    /** Whether more than a few bulk expiries lie between the onset and the start of a drop. */
+    private boolean wasDeclining(int onset, int start, int end) {
+        int justBefore = counts.firstWithin(MAX_PAUSE.toMillis(), start);
+        // The drop itself may have begun late in the second before its visible start.
+        return beforeSecondFall(onset, cycleRate(), end) < start - 1
+                && (standsOut(onset, start)
+                        || counts.lostBeyond(cycleRate(), justBefore, start - 1) > minStepKeys(onset));
+    }
+
+    private static boolean isSimilarRate(double one, double other) {
+        return one < 8 * other && other < 8 * one;
+    }
+
+    private double cycleRate() {
+        return CYCLE_RATE * peakKeys;
+    }
+
+    /** Where the count began to fall faster than the daily cycle explains. */
+    private int onset(int minStart, int end) {
+        return counts.startOfDecline(cycleRate(), minStart, end);
+    }
+
+    private boolean standsOut(int onset, int end) {
+        return counts.lostBeyond(cycleRate(), onset, end) > 0.1 * counts.keys(onset);
+    }
+
+    private long minStepKeys(int before) {
+        return Math.max(MIN_STEP_KEYS, counts.noise(before));
+    }
+
+    private Loss deletion(Pending loss, int start, double minRate, int minStart) {
+        int last = counts.beforeHiddenDeletions(start, minStart);
+        int earliest = Math.min(beforeLargeDrop(last), beforeFirstStage(start, minStart));
+        earliest = Math.min(earliest, beforeHiddenStart(start, minRate, minStart));
+        if (2 * counts.keys(loss.end) >= counts.keys(last)) {
+            // This drop alone would be no loss, so the decline before it matters too.
+            earliest = Math.min(earliest, beforePeak(loss));
+        }
+        int latest = beforeSecondFall(start, cycleRate(), loss.end);
+        boolean isAmbiguous = latest > start + 1 && latest < loss.end && 2 * counts.keys(latest) > counts.keys(start);
+        return suddenLoss(loss, earliest, last, isAmbiguous ? latest : last);
+    }
+
+    private Loss slowLoss(Pending loss, int onset, int minStart) {
+        int earliest = beforePeak(loss);
+        int latest = loss.crossing - 1;
+        if (standsOut(onset, loss.end)) {
+            double minRate = Math.max(cycleRate(), counts.lostPerMilli(onset, loss.end) / 3);
+            int start = counts.startOfDecline(minRate, onset, loss.end);
+            latest = beforeSecondFall(start, minRate, loss.end);
+            // A scan may find few of its keys at first.
+            double rate = counts.lostPerMilli(start, loss.end);
+            int first = counts.startOfDecline(Math.min(cycleRate(), rate / 8), minStart, start);
+            earliest = Math.min(beforeFirstStage(start, minStart), beforeHiddenStart(first, rate / 4, minStart));
+            earliest = counts.beforeHiddenDeletions(earliest, minStart);
+        }
+        return earliest < latest
+                ? describe(loss, Map.of(LossCandidate.EARLIEST, earliest, LossCandidate.LATEST, latest))
+                : suddenLoss(loss, latest, latest, latest);
+    }
+
+    /** A single fall may be keys that expire in bulk, so only the second one shows that the loss has begun. */
+    private int beforeSecondFall(int start, double minRate, int end) {
+        long minKeys = minStepKeys(start);
+        int afterFirst = counts.lastBeforeFall(minKeys, minRate, start, end) + 1;
+        int last = counts.lastBeforeFall(minKeys, minRate, afterFirst, end);
+        // So may further small steps that are much steeper than the loss.
+        while (last < end
+                && counts.keys(last + 1) > 0.9 * counts.keys(start)
+                && counts.lostBeyond(10 * counts.lostPerMilli(start, end), last, last + 1) > minKeys) {
+            last = counts.lastBeforeFall(minKeys, minRate, last + 1, end);
+        }
+        return last;
+    }
+
+    /** Goes back by the time for which noise and new keys can hide deletions at a rate. */
+    private int beforeHiddenStart(int start, double keysPerMilli, int minStart) {
+        int from = Math.max(minStart, counts.firstWithin((long) (0.1 * counts.keys(start) / keysPerMilli), start));
+        long hiddenKeys = Math.max(counts.noise(start), counts.rise(from, start));
+        return counts.beforeHiddenDecline(start, (long) (hiddenKeys / keysPerMilli), minStart);
+    }
+
+    /** Before the recent steps and declines that exceed the noise; {@code start} if there are none. */
+    private int beforeFirstStage(int start, int minStart) {
+        int from = Math.max(minStart, counts.firstWithin(STAGE_WINDOW.toMillis(), start));
+        int onset = onset(minStart, start);
+        long minKeys = minStepKeys(onset);
+        int first = counts.beforeFirstStep(minKeys, cycleRate(), from, start);
+        if (counts.lostBeyond(cycleRate(), onset, start) > minKeys) {
+            first = Math.min(first, onset);
+        }
+        return first == start ? start : counts.beforeHiddenDeletions(first, minStart);
+    }
+
+    /** Before a recent drop by a fifth, as when one shard fails after another; {@code start} if there is none. */
+    private int beforeLargeDrop(int start) {
+        Drop drop = start <= baseline
                 ? null
                 : counts.shortestDrop(counts.keys(start) / 4 + 1, STEEP_DROP, baseline, start, start);
-        if (!loss.isRestart && 2 * counts.keys(loss.end) >= counts.keys(start)) {
-            // This drop alone would be no loss, so the decline before it matters too.
-            return describe(loss, earlier == null, start, earliestCandidate(loss));
+        if (drop == null) {
+            return start;
         }
-        if (earlier == null) {
-            return describe(loss, true, start, start);
-        }
-        // A deletion in stages, or one shard after another.
         int first = counts.startOfDrop(
-                earlier.from(), earlier.keysPerMilli() / 3, earlier.millis() + MAX_PAUSE.toMillis(), baseline);
-        return describe(loss, true, start, counts.beforeHiddenDeletions(first, baseline));
+                drop.from(), drop.keysPerMilli() / 3, drop.millis() + MAX_PAUSE.toMillis(), baseline);
+        return counts.beforeHiddenDeletions(first, baseline);
     }
 
-    private int earliestCandidate(Pending loss) {
+    private int beforePeak(Pending loss) {
         int peak = counts.peak(baseline, loss.crossing);
         return counts.beforeHiddenDecline(peak, counts.millisBetween(peak, loss.crossing) / 2, baseline);
     }
 
-    /** The last sample with half of the keys. A steep decline has surely begun earlier, when it had taken a tenth of them. */
-    private int latestCandidate(Pending loss) {
-        int lastWithHalf = loss.crossing - 1;
-        Drop drop =
-                counts.shortestDrop(counts.keys(lastWithHalf) / 3, STEEP_DROP, baseline, loss.crossing, loss.crossing);
-        if (drop == null) {
-            return lastWithHalf;
+    private Loss suddenLoss(Pending loss, int earliest, int last, int latest) {
+        Map<LossCandidate, Integer> indexes = new EnumMap<>(Map.of(LossCandidate.LAST, last));
+        if (earliest < last) {
+            indexes.put(LossCandidate.EARLIEST, earliest);
         }
-        int start = counts.startOfDrop(drop.from(), drop.keysPerMilli() * 2 / 3, drop.millis(), baseline);
-        return counts.lastWithAtLeast(counts.keys(start) * 9 / 10, start, lastWithHalf);
+        if (latest > last) {
+            indexes.put(LossCandidate.LATEST, latest);
+        }
+        return describe(loss, indexes);
     }
 
-    private Loss describe(Pending loss, boolean isSudden, int latest, int earliest) {
-        boolean isRange = earliest < latest;
+    private Loss describe(Pending loss, Map<LossCandidate, Integer> indexes) {
+        int peak = counts.peak(Collections.min(indexes.values()), Collections.max(indexes.values()));
         String what = (loss.isRestart ? "The source has come back with " : "The source has only ")
                 + RecordedIncident.count(counts.keys(loss.end)) + " of "
-                + RecordedIncident.count(counts.keys(counts.peak(Math.min(earliest, latest), latest))) + " keys";
-        return new Loss(
-                counts.get(loss.end).time(),
-                what,
-                true,
-                isSudden || !isRange,
-                counts.get(latest),
-                isRange ? counts.get(earliest) : null);
+                + RecordedIncident.count(counts.keys(peak)) + " keys";
+        Map<LossCandidate, Sample> candidates = new EnumMap<>(LossCandidate.class);
+        indexes.forEach((candidate, index) -> candidates.put(candidate, counts.get(index)));
+        return new Loss(counts.get(loss.end).time(), what, true, candidates);
     }
 
     private static Optional<String> emptiedShard(RecordedMoment before, RecordedMoment now) {

@@ -58,6 +58,14 @@ class EarlierLossNamesTest {
     }
 
     @Test
+    void releasingTheFirstPinsTheSecond() {
+        Backup.release(folder, NAME);
+        assertThat(BackupListing.of(folder).incidents())
+                .extracting(BackupListing.Incident::pinned)
+                .containsExactly(false, true);
+    }
+
+    @Test
     void releasingTheSecondLeavesTheFirstPinned() {
         Backup.release(folder, NAME + "#2");
         assertThat(BackupListing.of(folder).incidents())

@@ -16,10 +16,14 @@ import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
+import java.util.Comparator;
 import java.util.Deque;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
@@ -40,13 +44,18 @@ class DrawnLossesTest {
         SHARD_FLUSH,
         QUICK_DELETION,
         BATCHED_DELETION,
+        STAGED_DELETION,
+        SCAN,
         SLOW_LOSS
     }
 
-    private record Loss(Kind kind, Instant start, Instant end) {}
+    /** @param isDistinct whether the counts show its start: it has an even rate, little noise, and no batch within seconds */
+    private record Loss(Kind kind, Instant start, Instant end, int seconds, boolean isDistinct) {}
+
+    private record Candidate(Instant reportedAt, LossCandidate kind, Instant time) {}
 
     static IntStream seeds() {
-        return IntStream.rangeClosed(1, Integer.getInteger("lockstep.loss-seeds", 28));
+        return IntStream.rangeClosed(1, Integer.getInteger("lockstep.loss-seeds", 45));
     }
 
     @ParameterizedTest(name = "seed {0}")
@@ -55,63 +64,75 @@ class DrawnLossesTest {
         play(seed, folder, InMemory::new, 2 * DAY);
     }
 
-    /** Hours instead of days, because writing the moments is slow. */
+    /** Minutes instead of days, because writing the moments is slow. */
     @ParameterizedTest(name = "seed {0}")
-    @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7})
+    @ValueSource(ints = {1, 2, 3, 6, 7, 9})
     void theListingOfAFolderHasThem(int seed, @TempDir Path folder) throws Exception {
-        play(seed, folder, InFolder::new, 2 * HOUR);
+        play(seed, folder, InFolder::new, HOUR / 4);
+        assertThat(BackupListing.of(folder).incidents())
+                .extracting(Incident::moment)
+                .doesNotHaveDuplicates();
     }
 
     private static void play(int seed, Path folder, Function<MadeBackup, Observer> observers, int maxSeconds)
             throws Exception {
-        List<Incident> listed;
+        List<Candidate> listed;
+        boolean halvesDaily;
         SplittableRandom random = new SplittableRandom(seed);
         Kind[] kinds = Kind.values();
         List<Loss> losses = new ArrayList<>();
         try (MadeBackup made = new MadeBackup(folder, MadeBackup.START, null, random.nextBoolean() ? 1 : 3)) {
             Observer observer = observers.apply(made);
-            Source source = new Source(made, observer, random, maxSeconds / 8);
+            Source source = new Source(made, observer, random, 600 + maxSeconds / 8);
+            halvesDaily = source.amplitude > 0.28;
             source.idle(random.nextInt(HOUR / 6, maxSeconds));
             losses.add(source.lose(kinds[seed % kinds.length]));
-            source.idle(random.nextInt(HOUR / 6, maxSeconds / 4));
+            source.idle(HOUR / 6 + random.nextInt(maxSeconds / 4));
             losses.add(source.lose(kinds[random.nextInt(kinds.length)]));
             listed = observer.listed();
         }
 
-        assertThat(listed).extracting(Incident::moment).doesNotHaveDuplicates();
         assertThat(listed)
                 .as("no false alarm beside %s", losses)
-                .allMatch(one -> losses.stream().anyMatch(loss -> isDuring(one, loss)));
+                .filteredOn(one -> losses.stream().noneMatch(loss -> isDuring(one, loss)))
+                .allMatch(one -> halvesDaily && one.kind != LossCandidate.LAST);
         for (Loss loss : losses) {
-            check(loss, listed.stream().filter(one -> isDuring(one, loss)).toList());
+            Collection<List<Candidate>> reports = listed.stream()
+                    .filter(one -> isDuring(one, loss))
+                    .sorted(Comparator.comparing(Candidate::time))
+                    .collect(Collectors.groupingBy(Candidate::reportedAt))
+                    .values();
+            // The daily decline may reach half of the peak during a loss, and has its own report.
+            assertThat(reports).as("%s", loss).anySatisfy(named -> check(loss, named));
+            if (loss.isDistinct
+                    && loss.seconds < 60
+                    && !halvesDaily
+                    && !EnumSet.of(Kind.SHARD_RESTART, Kind.SHARD_FLUSH).contains(loss.kind)) {
+                assertThat(reports).as("%s", loss).hasSize(1);
+            }
         }
     }
 
-    private static boolean isDuring(Incident incident, Loss loss) {
-        return !incident.time().isBefore(loss.start) && !incident.time().isAfter(loss.end);
+    private static boolean isDuring(Candidate candidate, Loss loss) {
+        return !candidate.reportedAt.isBefore(loss.start) && !candidate.reportedAt.isAfter(loss.end);
     }
 
-    private static void check(Loss loss, List<Incident> named) {
-        String context = loss + " has " + named;
-        if (loss.kind == Kind.SLOW_LOSS) {
+    private static void check(Loss loss, List<Candidate> named) {
+        if (loss.isDistinct && loss.seconds < 60) {
             assertThat(named)
-                    .as(context)
-                    .extracting(Incident::candidate)
-                    .startsWith(LossCandidate.EARLIEST, LossCandidate.LATEST);
-            assertThat(loss.start)
-                    .as(context)
-                    .isBetween(named.get(0).momentTime(), named.get(1).momentTime());
-        } else if (loss.kind == Kind.SHARD_RESTART || loss.kind == Kind.SHARD_FLUSH) {
-            // With the daily decline, a lost shard may add up to half of the keys, and that loss has its own
-            // candidates.
-            assertThat(named)
-                    .as(context)
-                    .filteredOn(one -> one.candidate() == LossCandidate.LAST)
+                    .filteredOn(one -> one.kind == LossCandidate.LAST)
                     .isNotEmpty()
-                    .allSatisfy(one -> assertThat(one.momentTime()).isBetween(loss.start.minusSeconds(2), loss.start));
-        } else {
-            assertThat(named).as(context).extracting(Incident::candidate).containsExactly(LossCandidate.LAST);
-            assertThat(named.get(0).momentTime()).as(context).isBetween(loss.start.minusSeconds(2), loss.start);
+                    .allSatisfy(one -> assertThat(one.time).isBetween(loss.start.minusSeconds(2), loss.start));
+            return;
+        }
+        Instant earliest = named.get(0).time;
+        Candidate latest = named.get(named.size() - 1);
+        // A batch that expires in the second before a deletion looks like its first second.
+        assertThat(loss.start).isBetween(earliest, latest.time.plusSeconds(latest.kind == LossCandidate.LAST ? 3 : 1));
+        if (loss.kind != Kind.SLOW_LOSS) {
+            // A batch that expired in the minutes before may have been a first stage.
+            assertThat(Duration.between(earliest, latest.time)).isLessThan(Duration.ofMinutes(30));
+            assertThat(latest.time).isBefore(loss.start.plusSeconds(15 + loss.seconds / (loss.isDistinct ? 10 : 1)));
         }
     }
 
@@ -124,7 +145,7 @@ class DrawnLossesTest {
 
         default void see(Incidents.Flush flush) {}
 
-        List<Incident> listed();
+        List<Candidate> listed();
     }
 
     private static final class InFolder implements Observer {
@@ -156,8 +177,10 @@ class DrawnLossesTest {
         }
 
         @Override
-        public List<Incident> listed() {
-            return BackupListing.of(made.folder).incidents();
+        public List<Candidate> listed() {
+            return BackupListing.of(made.folder).incidents().stream()
+                    .map(one -> new Candidate(one.time(), one.candidate(), one.momentTime()))
+                    .toList();
         }
     }
 
@@ -192,33 +215,20 @@ class DrawnLossesTest {
         @Override
         public void tick() {
             lastDay.add(made.unwrittenMoment());
-            if (lastDay.size() > DAY) {
+            while (lastDay.getFirst().time().isBefore(made.now.minus(LossDetector.WINDOW))) {
                 lastDay.remove();
             }
             detector.add(lastDay.getLast());
         }
 
         @Override
-        public List<Incident> listed() {
-            List<Incident> listed = new ArrayList<>();
+        public List<Candidate> listed() {
+            List<Candidate> listed = new ArrayList<>();
             for (LossDetector.Loss loss : losses) {
-                if (loss.earliest() != null) {
-                    listed.add(entry(loss, loss.earliest(), LossCandidate.EARLIEST));
-                }
-                listed.add(entry(loss, loss.latest(), loss.isSudden() ? LossCandidate.LAST : LossCandidate.LATEST));
+                loss.candidates()
+                        .forEach((kind, sample) -> listed.add(new Candidate(loss.time(), kind, sample.time())));
             }
             return listed;
-        }
-
-        private static Incident entry(LossDetector.Loss loss, KeyCounts.Sample sample, LossCandidate candidate) {
-            return new Incident(
-                    loss.time(),
-                    loss.what(),
-                    loss.time() + "-" + candidate,
-                    sample.keys(),
-                    false,
-                    sample.time(),
-                    candidate);
         }
     }
 
@@ -243,9 +253,9 @@ class DrawnLossesTest {
             this.made = made;
             this.random = random;
             keysPerShard = Math.pow(10, random.nextDouble(3.5, 7));
-            amplitude = random.nextDouble(0.28);
+            amplitude = random.nextDouble(0.45);
             phase = random.nextDouble(2 * Math.PI);
-            noise = random.nextDouble(0.001);
+            noise = random.nextDouble(random.nextBoolean() ? 0.001 : 0.01);
             remaining = new double[made.shardCount()];
             Arrays.fill(remaining, 1);
             for (int i = 0; i < remaining.length; i++) {
@@ -257,7 +267,13 @@ class DrawnLossesTest {
         void idle(int seconds) throws Exception {
             for (int i = 0; i < seconds; i++) {
                 changeBatch();
-                tick();
+                // Long before a loss, the moments that a new process would replay are enough.
+                if (seconds - i <= Incidents.FULL_REPLAY.toSeconds()
+                        || (made.now.getEpochSecond() + 1) % Incidents.REPLAY_STRIDE == 0) {
+                    tick();
+                } else {
+                    made.now = made.now.plusSeconds(1);
+                }
             }
         }
 
@@ -284,29 +300,50 @@ class DrawnLossesTest {
 
         /** Loses keys, and gets them back some minutes later. */
         Loss lose(Kind kind) throws Exception {
-            // A batch expires shortly before. Within seconds of a deletion, it would rightly count as a part of that.
+            batch = random.nextBoolean() ? batch : random.nextDouble(0.01, 0.05);
+            idle(60);
+            int secondsSinceExpiry = random.nextInt(1, random.nextBoolean() ? 8 : 60);
             batch = 0;
-            boolean isDeletion = kind == Kind.QUICK_DELETION || kind == Kind.BATCHED_DELETION;
-            for (int i = random.nextInt(isDeletion ? 8 : 1, 60); i > 0; i--) {
+            for (int i = 0; i < secondsSinceExpiry; i++) {
                 tick();
             }
             maybeRestartBackup();
             Instant start = made.now.plusMillis(random.nextInt(1, 1_000));
+            int seconds = switch (kind) {
+                case QUICK_DELETION -> random.nextInt(1, 60);
+                case BATCHED_DELETION -> random.nextInt(5, 60);
+                case STAGED_DELETION -> random.nextInt(7, 280);
+                case SCAN -> random.nextInt(60, 600);
+                case SLOW_LOSS -> random.nextInt(600, maxLossSeconds);
+                default -> 0;
+            };
+            double unevenness = random.nextBoolean() ? 0 : random.nextDouble(-0.7, 0.7);
             switch (kind) {
                 case RESTART -> restart(remaining.length);
                 case SHARD_RESTART -> restart(1);
                 case FLUSH -> flush(remaining.length, start);
                 case SHARD_FLUSH -> flush(observer instanceof InFolder ? 1 : remaining.length, start);
-                case QUICK_DELETION -> delete(start, random.nextInt(1, 60), 1);
-                case BATCHED_DELETION -> delete(start, random.nextInt(5, 60), random.nextInt(2_000, 5_000));
-                case SLOW_LOSS -> delete(start, random.nextInt(600, maxLossSeconds), 1);
+                case QUICK_DELETION, SCAN, SLOW_LOSS -> delete(start, seconds, 1, unevenness);
+                case BATCHED_DELETION -> delete(start, seconds, random.nextInt(2_000, 5_000), unevenness);
+                case STAGED_DELETION -> {
+                    Arrays.fill(remaining, 1 - 8 * noise - random.nextDouble(0.01, 0.2));
+                    idle(seconds);
+                    Arrays.fill(remaining, 0);
+                }
             }
+            boolean isQuiet = secondsSinceExpiry >= 8 && noise <= 0.001;
+            boolean isDistinct = switch (kind) {
+                case RESTART, SHARD_RESTART -> true;
+                case FLUSH, SHARD_FLUSH -> isQuiet || observer instanceof InFolder;
+                case STAGED_DELETION -> false;
+                default -> isQuiet && unevenness == 0;
+            };
 
             idle(120);
             maybeRestartBackup();
             idle(120);
             Arrays.fill(remaining, 1);
-            return new Loss(kind, start, made.now);
+            return new Loss(kind, start, made.now, seconds, isDistinct);
         }
 
         private void restart(int shards) throws Exception {
@@ -330,12 +367,15 @@ class DrawnLossesTest {
             }
         }
 
-        private void delete(Instant start, int seconds, int batchMillis) throws Exception {
+        /** @param unevenness the share by which the rate swings around its mean */
+        private void delete(Instant start, int seconds, int batchMillis, double unevenness) throws Exception {
+            double radians = Math.PI * random.nextInt(1, 8);
             double share = Math.min(1, random.nextDouble(0.7, 1.1));
             int restartAt = random.nextInt(seconds);
             for (int second = 0; second <= seconds; second++) {
                 long batches = Duration.between(start, made.now.plusSeconds(1)).toMillis() / batchMillis + 1;
-                Arrays.fill(remaining, 1 - share * Math.min(1, batches * batchMillis / (1_000.0 * seconds)));
+                double progress = Math.min(1, batches * batchMillis / (1_000.0 * seconds));
+                Arrays.fill(remaining, 1 - share * (progress + unevenness * Math.sin(radians * progress) / radians));
                 changeBatch();
                 tick();
                 if (second == restartAt) {

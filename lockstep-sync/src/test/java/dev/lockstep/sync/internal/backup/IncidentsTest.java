@@ -20,6 +20,8 @@ import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Which losses of a made source get a named moment. */
 class IncidentsTest {
@@ -171,13 +173,13 @@ class IncidentsTest {
                 .extracting(BackupListing.Incident::candidate, BackupListing.Incident::keys)
                 .containsExactly(
                         tuple(LossCandidate.EARLIEST, 10_000L),
-                        tuple(LossCandidate.LATEST, 9_000L),
+                        tuple(LossCandidate.LATEST, 9_970L),
                         tuple(LossCandidate.LAST, 4_000L));
         assertThat(MadeBackup.choice(folder)
                         .named(listed.get(0).moment(), 0)
                         .warnings()
                         .toString())
-                .contains("earliest candidate", listed.get(1).moment(), "9,000 keys");
+                .contains("earliest candidate", listed.get(1).moment(), "9,970 keys");
         assertThat(MadeBackup.data(MadeBackup.choice(folder).named(listed.get(2).moment(), 0)))
                 .endsWith("sudden;");
 
@@ -202,8 +204,59 @@ class IncidentsTest {
                     .allMatch(BackupFolder.Named::isPinned)
                     .extracting(BackupFolder.Named::name, one -> one.moment().time())
                     .containsExactly(
-                            tuple("before-loss-20260105T100301Z-earliest", MadeBackup.START.plusSeconds(120)),
+                            tuple("before-loss-20260105T100301Z-earliest", MadeBackup.START.plusSeconds(60)),
                             tuple("before-loss-20260105T100301Z", MadeBackup.START.plusSeconds(180)));
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1500, 10, false", "100, 240, false", "500, 10, true"})
+    void theMomentBeforeASmallFirstStageIsPinned(int deleted, int pauseSeconds, boolean flushes) throws Exception {
+        try (MadeBackup made = new MadeBackup(folder, MadeBackup.START)) {
+            Incidents incidents = new Incidents(BackupFolder.open(folder));
+            made.shard(0).snapshot("a");
+            count(
+                    made,
+                    incidents,
+                    IntStream.range(-60, pauseSeconds).map(second -> second < 0 ? 10_000 : 10_000 - deleted));
+            if (flushes) {
+                incidents.see(flush(made, 0));
+            }
+            count(made, incidents, IntStream.of(0));
+
+            List<BackupFolder.Named> named = name(incidents);
+            assertThat(named)
+                    .allMatch(BackupFolder.Named::isPinned)
+                    .extracting(one -> one.moment().keys())
+                    .containsExactly(10_000L, 10_000L - deleted);
+            assertThat(MadeBackup.choice(folder)
+                            .named(named.get(1).name(), 0)
+                            .warnings()
+                            .toString())
+                    .contains(named.get(0).name());
+        }
+    }
+
+    /** A fall of 1,200 keys a minute is itself a loss, with more keys than the scan. */
+    @ParameterizedTest
+    @CsvSource({"417", "900", "1200"})
+    void aScanInTheEveningHasPinnedCandidatesAroundItsStart(int fallPerMinute) throws Exception {
+        try (MadeBackup made = new MadeBackup(folder, MadeBackup.START)) {
+            Incidents incidents = new Incidents(BackupFolder.open(folder));
+            made.shard(0).snapshot("a");
+            for (int minute = 0; minute <= 480; minute++) {
+                made.now = made.now.plusSeconds(59);
+                count(made, incidents, IntStream.of(1_000_000 - minute * fallPerMinute));
+            }
+            Instant start = made.now;
+            int keys = (int) made.shard(0).keys;
+            count(made, incidents, IntStream.rangeClosed(1, 300).map(second -> keys - keys * second / 300));
+
+            assertThat(name(incidents))
+                    .filteredOn(one -> one.incident().time().isAfter(start))
+                    .allMatch(BackupFolder.Named::isPinned)
+                    .extracting(one -> one.moment().time())
+                    .containsExactly(start, start.plusSeconds(1));
         }
     }
 
