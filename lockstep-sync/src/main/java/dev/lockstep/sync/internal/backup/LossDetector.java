@@ -183,13 +183,14 @@ final class LossDetector {
         Drop drop = counts.shortestDrop(remaining / 4, SUDDEN_DROP, baseline, loss.crossing, loss.end);
         int minStart = baseline;
         int onset = onset(baseline, loss.end);
-        if (baseline > 0 && counts.millisBetween(baseline, onset) <= SUDDEN_DROP.toMillis()) {
+        if (baseline > 0 && counts.millisBetween(baseline, onset) <= STAGE_WINDOW.toMillis()) {
             int lastOnset = onset(counts.firstWithin(STEEP_DROP.toMillis(), baseline), baseline);
             if (!standsOut(lastOnset, baseline)) {
                 // The last loss was the daily decline, and this one may have begun just before it was reported.
                 minStart = counts.firstWithin(STAGE_WINDOW.toMillis(), lastOnset);
                 onset = onset(minStart, loss.end);
-            } else if (isSimilarRate(counts.lostPerMilli(lastOnset, baseline), counts.lostPerMilli(baseline, loss.end))
+            } else if (counts.millisBetween(baseline, onset) <= SUDDEN_DROP.toMillis()
+                    && isSimilarRate(counts.lostPerMilli(lastOnset, baseline), counts.lostPerMilli(baseline, loss.end))
                     && (drop == null || isSimilarRate(drop.keysPerMilli(), counts.lostPerMilli(baseline, loss.end)))) {
                 return Optional.empty();
             }
@@ -246,8 +247,7 @@ final class LossDetector {
 
     private Loss deletion(Pending loss, int start, double minRate, int minStart) {
         int last = counts.beforeHiddenDeletions(start, minStart);
-        int earliest = Math.min(beforeLargeDrop(last), beforeFirstStage(start, minStart));
-        earliest = Math.min(earliest, beforeHiddenStart(start, minRate, minStart));
+        int earliest = Math.min(beforeFirstStage(start, minStart), beforeHiddenStart(start, minRate, minStart));
         if (2 * counts.keys(loss.end) >= counts.keys(last)) {
             // This drop alone would be no loss, so the decline before it matters too.
             earliest = Math.min(earliest, beforePeak(loss));

@@ -55,7 +55,8 @@ class DrawnLossesTest {
     private record Candidate(Instant reportedAt, LossCandidate kind, Instant time) {}
 
     static IntStream seeds() {
-        return IntStream.rangeClosed(1, Integer.getInteger("lockstep.loss-seeds", 45));
+        IntStream regressions = IntStream.of(382, 547, 794);
+        return IntStream.concat(IntStream.rangeClosed(1, Integer.getInteger("lockstep.loss-seeds", 45)), regressions);
     }
 
     @ParameterizedTest(name = "seed {0}")
