@@ -276,6 +276,10 @@ class LoadTargetIT {
                 .singleElement()
                 .asString()
                 .contains("also removes 2 keys");
+        assertThat(with(Existing.REPLACE, load).check().warnings())
+                .singleElement()
+                .asString()
+                .contains("first removes", "'cart:1'");
     }
 
     @Test

@@ -2,9 +2,11 @@ package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.TypedSize;
+import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.KeptKey;
 import dev.lockstep.sync.LoadListener;
 import dev.lockstep.sync.SyncProgress.Phase;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.Consumer;
 import org.slf4j.event.Level;
@@ -62,5 +64,9 @@ final class LoadProgress implements LoadListener {
 
     boolean isMemoryUnknown() {
         return memoryUnknown;
+    }
+
+    void warnIfStale(Path backup) {
+        BackupState.staleReason(backup).ifPresent(reason -> warning("The backup is stale: " + reason));
     }
 }

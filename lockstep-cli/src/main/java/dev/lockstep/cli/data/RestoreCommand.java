@@ -158,10 +158,11 @@ public final class RestoreCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
+        LoadProgress progress = new LoadProgress(output, Duration.ofSeconds(1));
         if (list) {
+            progress.warnIfStale(folder);
             return list(output);
         }
-        LoadProgress progress = new LoadProgress(output, Duration.ofSeconds(1));
         return StopSignal.run(ExitCode.INTERRUPTED, () -> {
             RestoreFacts facts;
             if (to != null && into == null) {

@@ -178,6 +178,9 @@ public final class VerifyCommand implements Callable<Integer> {
         FolderFacts.Age age = maxAge == null
                 ? null
                 : FolderFacts.Age.of(folderCheck.restores(), BackupState.staleReason(files), maxAge, Instant.now());
+        if (age == null) {
+            progress.warnIfStale(files);
+        }
         FolderFacts facts = FolderFacts.of(check, compared, age);
         output.result(facts, facts::print);
         return (age == null ? check.verdict() == FileCheck.Verdict.SOUND : age.ok()) ? ExitCode.OK : ExitCode.FINDINGS;

@@ -84,6 +84,9 @@ class StaleMonitorsIT {
                             .contains("copy-hindered", "restart sync", "backup-stale", "restart backup");
                 });
                 assertThat(get(copy.resolve("readyz")).statusCode()).isEqualTo(503);
+                assertThat(Run.of("restore", temp.resolve("backup").toString(), "--list")
+                                .err())
+                        .contains("is stale");
                 Run stale = verify();
                 assertThat(stale.code()).isEqualTo(3);
                 assertThat(stale.out()).contains("FAILED", former.port() + " is still a primary");

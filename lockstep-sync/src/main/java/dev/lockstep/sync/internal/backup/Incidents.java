@@ -23,6 +23,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -42,6 +44,7 @@ final class Incidents {
 
     static final int REPLAY_STRIDE = 30;
 
+    private static final String BEFORE_CLEAN_UP = "before-cleanup";
     private static final String NO_MOMENT = ", and the backup has no moment from before that";
 
     /**
@@ -70,6 +73,10 @@ final class Incidents {
     private final List<Flush> flushes = new ArrayList<>();
     private final List<Loss> losses = new ArrayList<>();
     private final Map<String, Instant> flushedAt = new HashMap<>();
+
+    /** How many temporary keys of restores were removed, by second. */
+    private final TreeMap<Long, Long> cleanUps = new TreeMap<>();
+
     private final LossDetector detector = new LossDetector(losses::add);
 
     /** Replays the folder's last day, so that it also notices a loss that began before this process did. */
@@ -79,8 +86,9 @@ final class Incidents {
                 .filter(Objects::nonNull)
                 .toList();
         Instant latest = backup.latestTime().orElse(Instant.EPOCH);
-        Instant lastLoss = named.stream()
-                .filter(RecordedIncident::lostMost)
+        Instant lastLoss = backup.named().stream()
+                .flatMap(one -> Stream.ofNullable(one.incident())
+                        .filter(incident -> incident.lostMost() || one.name().startsWith(BEFORE_CLEAN_UP)))
                 .map(RecordedIncident::time)
                 .max(Comparator.naturalOrder())
                 .orElse(Instant.MIN);
@@ -108,6 +116,35 @@ final class Incidents {
                         .noneMatch(other ->
                                 other.shard == flush.shard && other.what().equals(flush.what()))) {
             flushes.add(flush); // the moment must precede it on each shard
+        }
+    }
+
+    /** A restore into the source has removed one of its temporary keys. */
+    synchronized void seeCleanUp(Instant time) {
+        cleanUps.merge(time.getEpochSecond(), 1L, Long::sum);
+        cleanUps.headMap(time.minus(FULL_REPLAY).getEpochSecond()).clear();
+    }
+
+    /** Whether most of the other keys are still there. */
+    private synchronized boolean isCleanUp(Loss loss) {
+        KeyCounts.Sample before = loss.candidates().values().iterator().next();
+        long removed = cleanUps.tailMap(before.time().getEpochSecond()).values().stream()
+                .mapToLong(Long::longValue)
+                .sum();
+        return removed > 0 && 2 * loss.remainingKeys() >= before.keys() - removed;
+    }
+
+    /** It gets a name without a warning or a pin, so that the replay after a restart does not take it for a loss. */
+    private static void nameCleanUp(Loss loss, BackupFolder backup) throws IOException {
+        Optional<RecordedMoment> before =
+                candidatesOf(loss, backup).values().stream().findFirst();
+        if (before.isPresent()) {
+            add(
+                    backup,
+                    MomentLog.nameOf(BEFORE_CLEAN_UP, loss.time()),
+                    before.get(),
+                    new RecordedIncident(
+                            loss.time(), "A restore has removed its temporary keys", false, LossCandidate.LAST));
         }
     }
 
@@ -163,7 +200,11 @@ final class Incidents {
             warnings.accept(flushed.get(0).what() + NO_MOMENT);
         }
         for (Loss loss : lost) {
-            nameMomentsBefore(loss, namedFlush, backup, warnings);
+            if (loss.lostMost() && isCleanUp(loss)) {
+                nameCleanUp(loss, backup);
+            } else {
+                nameMomentsBefore(loss, namedFlush, backup, warnings);
+            }
         }
         synchronized (this) {
             flushes.subList(0, flushed.size()).clear();

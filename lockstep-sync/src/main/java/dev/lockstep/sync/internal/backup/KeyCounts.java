@@ -13,6 +13,7 @@ final class KeyCounts {
     private static final long MAX_INTERVAL_MILLIS = 2_000;
 
     private static final int NOISE_SAMPLES = 120;
+    private static final int FLUCTUATION_SAMPLES = 5;
     private static final int MIN_NOISE_SAMPLES = 10;
     private static final long MAX_STEP_MILLIS = 10_000;
 
@@ -97,6 +98,18 @@ final class KeyCounts {
                 .sorted()
                 .toArray();
         return differences.length < MIN_NOISE_SAMPLES ? 0 : 4 * differences[differences.length / 2];
+    }
+
+    /** The keys per millisecond at which the count often both rose and fell before a sample, for several seconds at a time. */
+    double fluctuationRate(int before) {
+        double[] rates = IntStream.rangeClosed(Math.max(FLUCTUATION_SAMPLES, before - NOISE_SAMPLES), before)
+                .mapToDouble(i -> lostPerMilli(i - FLUCTUATION_SAMPLES, i))
+                .sorted()
+                .toArray();
+        int tail = rates.length / 10;
+        return rates.length < MIN_NOISE_SAMPLES
+                ? 0
+                : Math.max(0, Math.min(-rates[tail], rates[rates.length - 1 - tail]));
     }
 
     /** The largest rise that ends at {@code to}. */

@@ -54,7 +54,8 @@ final class LossDetector {
     private static final int MIN_STEP_KEYS = 10;
 
     /** @param candidates at least one, the preferred one first */
-    record Loss(Instant time, String what, boolean lostMost, Map<LossCandidate, Sample> candidates) {
+    record Loss(
+            Instant time, String what, boolean lostMost, long remainingKeys, Map<LossCandidate, Sample> candidates) {
 
         Sample latest() {
             return Collections.max(candidates.values(), Comparator.comparingLong(Sample::elapsedMillis));
@@ -134,7 +135,7 @@ final class LossDetector {
         }
         if (loss == null) {
             emptiedShard.ifPresent(what -> listener.accept(
-                    new Loss(moment.time(), what, false, Map.of(LossCandidate.LAST, counts.get(index - 1)))));
+                    new Loss(moment.time(), what, false, keys, Map.of(LossCandidate.LAST, counts.get(index - 1)))));
         }
     }
 
@@ -199,9 +200,10 @@ final class LossDetector {
             return Optional.empty();
         }
         if (drop == null) {
-            return Optional.of(slowLoss(loss, onset, minStart));
+            return Optional.of(slowLoss(loss, onset, minStart, 0));
         }
-        double minRate = Math.min(drop.keysPerMilli() / 3, ADJOINING_RATE * remaining);
+        double fluctuation = counts.fluctuationRate(drop.from());
+        double minRate = Math.min(drop.keysPerMilli() / 3, Math.max(ADJOINING_RATE * remaining, 2 * fluctuation));
         int start = counts.startOfDrop(drop.from(), minRate, MAX_PAUSE.toMillis(), minStart);
         if (minStart > 0
                 && start == minStart
@@ -209,8 +211,11 @@ final class LossDetector {
                 && counts.keys(start - 1) > counts.keys(start)) {
             return Optional.empty();
         }
+        if (drop.keysPerMilli() < 3 * fluctuation) {
+            return Optional.of(slowLoss(loss, onset, minStart, drop.from())); // a rise may have hidden its beginning
+        }
         if (drop.millis() > MAX_PAUSE.toMillis() && wasDeclining(onset, start, loss.end)) {
-            return Optional.of(slowLoss(loss, onset, minStart)); // the drop is only the fastest part of a decline
+            return Optional.of(slowLoss(loss, onset, minStart, 0)); // the drop is only the fastest part of a decline
         }
         return Optional.of(deletion(loss, start, drop.keysPerMilli() / 3, minStart));
     }
@@ -257,13 +262,13 @@ final class LossDetector {
         return suddenLoss(loss, earliest, last, isAmbiguous ? latest : last);
     }
 
-    private Loss slowLoss(Pending loss, int onset, int minStart) {
+    private Loss slowLoss(Pending loss, int onset, int minStart, int minLatest) {
         int earliest = beforePeak(loss);
         int latest = loss.crossing - 1;
         if (standsOut(onset, loss.end)) {
             double minRate = Math.max(cycleRate(), counts.lostPerMilli(onset, loss.end) / 3);
             int start = counts.startOfDecline(minRate, onset, loss.end);
-            latest = beforeSecondFall(start, minRate, loss.end);
+            latest = Math.max(minLatest, beforeSecondFall(start, minRate, loss.end));
             // A scan may find few of its keys at first.
             double rate = counts.lostPerMilli(start, loss.end);
             int first = counts.startOfDecline(Math.min(cycleRate(), rate / 8), minStart, start);
@@ -344,7 +349,7 @@ final class LossDetector {
                 + RecordedIncident.count(counts.keys(peak)) + " keys";
         Map<LossCandidate, Sample> candidates = new EnumMap<>(LossCandidate.class);
         indexes.forEach((candidate, index) -> candidates.put(candidate, counts.get(index)));
-        return new Loss(counts.get(loss.end).time(), what, true, candidates);
+        return new Loss(counts.get(loss.end).time(), what, true, counts.keys(loss.end), candidates);
     }
 
     private static Optional<String> emptiedShard(RecordedMoment before, RecordedMoment now) {

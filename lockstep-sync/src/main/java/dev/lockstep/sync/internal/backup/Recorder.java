@@ -7,6 +7,7 @@ import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.PlainForm;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.rdb.RdbSplitter;
 import dev.lockstep.sync.internal.rdb.SnapshotBytes;
 import dev.lockstep.sync.internal.source.PsyncSource;
@@ -335,7 +336,10 @@ final class Recorder {
                     command = ReplicatedCommand.of(named);
                 }
             }
-            if (command == ReplicatedCommand.FLUSHALL || command == ReplicatedCommand.FLUSHDB) {
+            if (command == ReplicatedCommand.UNLINK
+                    && Staging.kind(unit.command(i).bytes(1)) != null) {
+                context.incidents.seeCleanUp(Instant.ofEpochMilli(context.clock.millis()));
+            } else if (command == ReplicatedCommand.FLUSHALL || command == ReplicatedCommand.FLUSHDB) {
                 StreamStart before = writer.end();
                 context.incidents.see(new Incidents.Flush(
                         shard,

@@ -207,6 +207,8 @@ public final class LoadRun {
         }
         if (options.existing == Existing.WIPE) {
             new ExistingKeys(primaries, context).warnOfWipe();
+        } else if (options.existing == Existing.REPLACE && !loads) {
+            new ExistingKeys(primaries, context).warnOfReplace();
         }
         return TargetLoad.keys(primaries) - (unfinished.wasThere() ? 3 : 2); // the lease has two keys
     }

@@ -18,8 +18,7 @@ public record RestoreSource(BackupFolder backup, RestorePoint point) implements 
 
     @Override
     public List<ServerFiles> find(Consumer<String> warnings) {
-        StaleNote.read(backup.folder())
-                .ifPresent(reason -> warnings.accept("The latest moments of this backup are stale. " + reason));
+        StaleNote.read(backup.folder()).ifPresent(reason -> warnings.accept("The backup is stale: " + reason));
         return point.files(warnings);
     }
 

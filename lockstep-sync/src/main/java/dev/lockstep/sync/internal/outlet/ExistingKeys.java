@@ -92,6 +92,19 @@ public final class ExistingKeys {
         }
     }
 
+    public void warnOfReplace() throws RetryLaterException, InterruptedException {
+        Counted counted = count(Integer.MAX_VALUE);
+        if (counted.example != null) {
+            context.leftOut()
+                    .accept(String.format(
+                            Locale.ROOT,
+                            "--existing replace first removes %s%,d keys of the target, such as '%s'",
+                            counted.keys < MOST_COUNTED ? "" : "at least ",
+                            counted.keys,
+                            counted.example));
+        }
+    }
+
     /** Warns if {@link #wipe} will remove keys that are not selected. */
     public void warnOfWipe() throws InterruptedException {
         if (context.selection().isAll() || context.own().isNamed()) {

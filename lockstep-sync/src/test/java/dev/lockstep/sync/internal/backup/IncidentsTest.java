@@ -329,4 +329,24 @@ class IncidentsTest {
             assertThat(name(new Incidents(BackupFolder.open(folder)))).hasSize(1);
         }
     }
+
+    @ParameterizedTest
+    @CsvSource({"4950, false", "4000, true"})
+    void theTemporaryKeysOfARestoreAreNoLoss(int temporaryKeys, boolean isLoss) throws Exception {
+        try (MadeBackup made = new MadeBackup(folder, MadeBackup.START)) {
+            Incidents incidents = new Incidents(BackupFolder.open(folder));
+            made.shard(0).snapshot("a").keys = 5_000;
+            incidents.see(made.moment());
+            IntStream.range(0, temporaryKeys).forEach(i -> incidents.seeCleanUp(made.now));
+            made.shard(0).keys = 50;
+            incidents.see(made.moment());
+
+            name(incidents);
+
+            assertThat(name(new Incidents(BackupFolder.open(folder))))
+                    .singleElement()
+                    .matches(named -> named.isPinned() == isLoss);
+            assertThat(warnings).hasSize(isLoss ? 1 : 0);
+        }
+    }
 }
