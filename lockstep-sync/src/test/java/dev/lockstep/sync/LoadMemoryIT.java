@@ -105,6 +105,12 @@ class LoadMemoryIT {
         server.command("DEL", "application");
     }
 
+    @Test
+    void countersCount() throws Exception {
+        assertBracketed(loadOf(Existing.WIPE, repeated(25_000, "HINCRBY page:# views 1")));
+    }
+
+    @Tag("full")
     @ParameterizedTest
     @CsvSource({
         "25000, SET session:# value-# PXAT " + LATER,

@@ -89,7 +89,6 @@ final class TargetLoad {
      * @throws OperatorNeededException if the target cannot take something, or two servers hold the same key
      */
     MemoryPlan check(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
-
         BitSet shared = select(primaries, progress);
         staging = new Staging(primaries.isSharded(), context.options().existing == Existing.KEEP, shared, false);
         if (staging.all()) {
@@ -261,8 +260,7 @@ final class TargetLoad {
         long evicted = evicted(primaries);
         Set<String> now =
                 primaries.facts().stream().map(server -> server.text("run_id")).collect(Collectors.toSet());
-        // The application may have consumed the keys of finished rounds, so these are repeated only if a server may
-        // have lost them.
+        // The application may have consumed the keys of finished rounds. Only a new primary may lack them.
         if (missing == null || !now.equals(runIds) || now.contains("")) {
             runIds = now;
             finishedRounds = 0;
@@ -300,8 +298,8 @@ final class TargetLoad {
 
     private void loadRound(int round, TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
-        // Commands may need more memory for a while than their keys do in the end, and a guard knows only its own
-        // thread's writes.
+        // Commands may need more memory for a while than their keys do in the end.
+        // And a guard knows only its own thread's writes.
         boolean inTurn =
                 !plan.allowsParallelLoads() && (hasCommands || !plan.watched().isEmpty());
         (inTurn ? SideBySide.IN_TURN : sides).run(groups(), primaries, context, progress, (taken, nodes, sink) -> {
