@@ -210,7 +210,7 @@ final class TargetLoad {
             context.leftOut()
                     .accept("The selection takes no key of the files. Check --include, --exclude and --databases");
         }
-        plan = memory.plan(memory.isLimited() && check.permitsBuilding());
+        plan = memory.plan(memory.isLimited() && check.permitsBuilding(), missing == null || missing.isComplete());
         libraries.check(
                 primaries,
                 servers.stream()

@@ -82,8 +82,12 @@ public final class TargetMemory {
         groups.put(number, group);
     }
 
-    /** @throws OperatorNeededException if the data surely do not fit */
-    public MemoryPlan plan(boolean dividesValues) throws RetryLaterException, InterruptedException {
+    /**
+     * @param knowsRemainingKeys false if keys that were counted as temporary may stay
+     * @throws OperatorNeededException if the data surely do not fit
+     */
+    public MemoryPlan plan(boolean dividesValues, boolean knowsRemainingKeys)
+            throws RetryLaterException, InterruptedException {
         Map<TargetNode, Long> freed = freed();
         Map<NodeAddress, MemoryGuard.Watched> watched = new HashMap<>();
         boolean sharesTarget = keeps || (!context.selection().isAll() && context.options().existing != Existing.WIPE);
@@ -114,7 +118,7 @@ public final class TargetMemory {
                 long temporary = allPeaks - need.likelyAtEnd();
                 long perRound = Math.max(room.likely - need.likelyAtEnd(), room.likely / 25);
                 int needed = (int) Math.min(MAX_ROUNDS, 1 + Math.max(0, temporary) / Math.max(1, perRound));
-                rounds = Math.max(rounds, needed);
+                rounds = Math.max(rounds, needed > 1 && !knowsRemainingKeys ? MAX_ROUNDS : needed);
                 judge(facts, need.leastAtEnd(), allPeaks, room); // linked keys may all fall into one round
 
             } else {
