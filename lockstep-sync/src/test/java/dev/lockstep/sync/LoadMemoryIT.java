@@ -154,6 +154,7 @@ class LoadMemoryIT {
                 Stream.concat(repeated(8_000, "SET large:# $; INCR small:#"), repeated(8_000, "DEL large:#")));
         limit(used() + 4_000_000);
 
+        assertThat(load.ignoreTargetMemory(true).check().warnings()).anyMatch(text -> text.contains("spare server"));
         assertThatThrownBy(load::run).hasMessageContainingAll("--ignore-target-memory", "The target is unchanged");
         assertThat(load.with(settings -> settings.include("small:*")).run().targetKeys())
                 .isEqualTo(8_000);

@@ -37,6 +37,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a server has accepted comes back, and a target is not changed for a load that will fail. */
@@ -325,6 +326,34 @@ class LoadTargetIT {
                 .hasMessageContaining("--existing keep");
 
         assertThat(keys()).containsExactly("mine");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"KEEP, FLUSHALL, 0", "WIPE, FLUSHDB, 0", "REPLACE, FLUSHDB, 1"})
+    void aFlushDuringTheLoadIsNoSuccess(Existing existing, String flush, int database) throws Exception {
+        Path file = file(
+                IntStream.range(0, 150).mapToObj(i -> "SET key:" + i + " 1").toArray(String[]::new));
+        Load load = with(existing, load(target, file))
+                .with(settings -> settings.keysPerSecond(100))
+                .listener(new LoadListener() {
+                    @Override
+                    public void progress(Phase phase, long bytes, long of) {
+                        if (phase == Phase.LOAD && bytes > 0) {
+                            server.command(
+                                    "EVAL",
+                                    "redis.call('SELECT', ARGV[1]) redis.call(ARGV[2])",
+                                    "0",
+                                    "" + database,
+                                    flush);
+                        }
+                    }
+                });
+
+        if (database == 0) {
+            assertThatThrownBy(load::run).hasMessageContaining("was flushed during the load");
+        } else {
+            assertThat(load.run().warnings()).singleElement().asString().contains("has run FLUSHDB");
+        }
     }
 
     @Test

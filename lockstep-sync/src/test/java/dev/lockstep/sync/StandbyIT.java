@@ -97,6 +97,7 @@ class StandbyIT {
                 LocalDeployment target = LocalRedis.standalone().start()) {
             SyncSettings settings = Copies.slow(source, target, spool).include("order:*");
             Copies.fill(source, "order:", 100, 1);
+            Copies.fill(source, "lockstep:load:{06S}:order:", 300, 1); // of a restore, so they do not count
             Copies.fill(target, "theirs:", 500, 1);
             Copies.inStep(settings, BOUND).close();
             source.primary().restartEmpty();

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Commands that the heap cannot hold, or not all at once. */
+/** Commands and keys that the heap cannot hold, or not all at once. */
 @Tag("long")
 class SmallHeapIT {
     private static final int LARGE = 40 << 20;
@@ -64,6 +64,32 @@ class SmallHeapIT {
         Files.writeString(temp.resolve("a.manifest"), "file large.aof seq 1 type i sha256 " + "0".repeat(64));
         try (Child verify = start("verify", temp.toString())) {
             assertThat(verify.end()).as(verify.err()).isEqualTo(3);
+        }
+    }
+
+    @Test
+    void moreKeysThanTheHeapTracksFitIntoTheirServerAgain() throws Exception {
+        try (LocalDeployment target = LocalRedis.standalone().start()) {
+            LocalServer server = target.primary();
+            server.command("EVAL", "for i = 1, 220000 do redis.call('SET', 'k:' .. i, 'v') end", "0");
+            server.command("SAVE");
+            Path file = Files.copy(server.directory().resolve("dump.rdb"), temp.resolve("dump.rdb"));
+            long used = Long.parseLong(
+                    String.valueOf(server.command("INFO", "memory")).replaceFirst("(?s).*used_memory:(\\d+).*", "$1"));
+            server.command("CONFIG", "SET", "maxmemory", "" + used * 10 / 9);
+            server.command("FLUSHALL");
+            server.command("SET", "k:1", "own");
+
+            try (Child load = start(
+                    "sync",
+                    "--from=file:" + file,
+                    "--to=" + target.uri() + "?connectTimeout=5000ms",
+                    "--existing=keep")) {
+                assertThat(load.end()).as(load.err()).isZero();
+                assertThat(load.err()).contains("more keys than this heap can track", "'k:1'");
+            }
+            assertThat(server.command("DBSIZE")).isEqualTo(220_000L);
+            assertThat(server.command("GET", "k:1")).isEqualTo("own");
         }
     }
 

@@ -165,8 +165,11 @@ public final class MomentChoice {
 
     /** A warning if an earlier moment has far more keys: after a loss, or after an empty server has replaced the source. */
     private Optional<String> lostKeys(RecordedMoment latest) {
-        Predicate<Timeline.Stretch> hasFarMoreKeys =
-                one -> latest.keys() >= 0 && one.last().keys() > 2 * latest.keys() + RecordedIncident.FEW_KEYS;
+        Predicate<Timeline.Stretch> hasFarMoreKeys = one -> latest.keys() >= 0
+                && one.last().keys()
+                        > (latest.keys() == 0 && !one.file().name().isEmpty()
+                                ? 0
+                                : 2 * latest.keys() + RecordedIncident.FEW_KEYS);
         Optional<Timeline.Stretch> pinned =
                 Retention.pinned(timeline).stream().filter(hasFarMoreKeys).findFirst();
         return Stream.concat(pinned.stream(), timeline.stretches().stream())

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
@@ -108,6 +109,7 @@ final class SourceKeyChecks {
                 for (boolean more = true; more; page.clear()) {
                     more = walk.page();
                     setup.throttle().keys().take(page.size());
+                    page.removeIf(key -> Staging.kind(key.bytes()) != null);
                     all += page.size();
                     lacking += reader.countMissing(page);
                 }

@@ -54,6 +54,7 @@ final class TargetLoad {
     private final Lock temporaryKeys = new ReentrantLock();
     private final SideBySide sides;
     private final KeptKeys kept;
+    private final FlushDetector flushes;
     private boolean mayWriteAnyKeyTwice;
     private MemoryPlan plan = MemoryPlan.UNLIMITED;
     private Staging staging = Staging.NONE;
@@ -69,6 +70,7 @@ final class TargetLoad {
 
     TargetLoad(CopyContext context, LoadFiles files, LoadOptions loadOptions, KeptKeys kept) {
         this.kept = kept;
+        this.flushes = new FlushDetector(context);
         this.context = context;
         this.files = files;
         this.servers = files.servers();
@@ -124,6 +126,7 @@ final class TargetLoad {
                             "The files have more keys than this heap can track. So the load needs more time and memory, and a dry run names only some of"
                                     + " the kept keys. Raise the heap, as with JDK_JAVA_OPTIONS=-Xmx8g");
         }
+        flushes.reset(primaries);
         found.readTarget(primaries, kept, progress);
         return found;
     }
@@ -256,7 +259,9 @@ final class TargetLoad {
     long load(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
         if (missing == null) {
             awaitFreeing(primaries, progress);
+            flushes.reset(primaries);
         }
+        flushes.mark(primaries);
         long evicted = evicted(primaries);
         Set<String> now =
                 primaries.facts().stream().map(server -> server.text("run_id")).collect(Collectors.toSet());
@@ -286,6 +291,7 @@ final class TargetLoad {
                 judgeEvictions(primaries, evicted);
             }
             if (missing != null) {
+                flushes.check(primaries); // a key may have only its later writes
                 // In a repeated round the load meets its own keys.
                 KeyWalk.Step occupied = round > lastPublishedRound ? kept : (primary, database, keys) -> {};
                 lastPublishedRound = Math.max(lastPublishedRound, round);
@@ -293,6 +299,7 @@ final class TargetLoad {
             }
             expiredInFinishedRounds += expiries.expired();
         }
+        flushes.check(primaries);
         return expiredInFinishedRounds + (missing == null ? 0 : missing.skippedAsExpired());
     }
 

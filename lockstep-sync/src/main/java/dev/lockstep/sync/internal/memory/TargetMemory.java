@@ -114,6 +114,10 @@ public final class TargetMemory {
                 room = new Room(room.atMost - reserve, room.likely - reserve);
             }
             parallel &= (sharesTarget ? 2 * allPeaks : allPeaks) <= room.likely;
+            if (need.least() > room.atMost && need.likelyAtEnd() <= room.likely) {
+                warn(
+                        "The data would fit as they are at the end, but were larger on the way. Load them into a larger spare server, and then load its snapshot");
+            }
             if (keeps) {
                 long temporary = allPeaks - need.likelyAtEnd();
                 long perRound = Math.max(room.likely - need.likelyAtEnd(), room.likely / 25);

@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyHashes;
+import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
@@ -112,11 +113,12 @@ public final class Sweep {
     /** How many keys the target has, and how many of them {@link #allBut} would remove. */
     public record Count(long all, long lacking) {}
 
-    /** Counts, and changes nothing. */
+    /** Counts, and changes nothing. The temporary keys of a restore into the source do not count. */
     public Count count(KeyHashes present) throws RetryLaterException, InterruptedException {
         long[] all = {0};
         long[] lacking = {0};
         walk(-1, (primary, database, keys) -> {
+                    keys.removeIf(key -> Staging.kind(key) != null);
                     all[0] += keys.size();
                     lacking[0] += keys.stream()
                             .filter(key -> present.lacks(database, ByteBuffer.wrap(key)))
