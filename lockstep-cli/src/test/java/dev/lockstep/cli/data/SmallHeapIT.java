@@ -67,6 +67,7 @@ class SmallHeapIT {
         }
     }
 
+    @Tag("full")
     @Test
     void moreKeysThanTheHeapTracksFitIntoTheirServerAgain() throws Exception {
         try (LocalDeployment target = LocalRedis.standalone().start()) {

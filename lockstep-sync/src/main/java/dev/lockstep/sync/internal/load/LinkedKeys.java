@@ -113,6 +113,9 @@ final class LinkedKeys {
 
     /** Empty for a key without links. */
     OptionalInt rankOf(DatabaseKey key) {
+        if (nodes.isEmpty() && isComplete()) {
+            return OptionalInt.empty();
+        }
         Node node = nodes.get(key);
         if (node != null) {
             return OptionalInt.of(node.root().rank);

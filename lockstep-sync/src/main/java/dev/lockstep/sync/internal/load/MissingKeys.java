@@ -190,7 +190,9 @@ final class MissingKeys {
             return SKIPPED;
         }
         // Two servers' versions of a key must meet in one round, in which the slot's owner wins.
-        return sharedSlots.get(KeySlot.of(key.name())) ? 0 : ValueSize.hashOf(key.name()) & (RANKS - 1);
+        return !sharedSlots.isEmpty() && sharedSlots.get(KeySlot.of(key.name()))
+                ? 0
+                : ValueSize.hashOf(key.name()) & (RANKS - 1);
     }
 
     /** @param round counts from 0 */
