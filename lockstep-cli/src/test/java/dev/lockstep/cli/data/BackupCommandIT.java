@@ -285,11 +285,11 @@ class BackupCommandIT {
                     uri,
                     "kept.tsv",
                     list.toString(),
-                    "$MOMENT",
+                    "MOMENT",
                     BackupState.of(Path.of(folder)).latest().orElseThrow().toString());
 
             List<Run> runs = Files.readAllLines(Path.of("../docs/backup.md")).stream()
-                    .filter(line -> line.startsWith("lockstep restore") && line.contains("$MOMENT"))
+                    .filter(line -> line.startsWith("lockstep restore") && line.contains("MOMENT"))
                     .map(line -> Run.of(Stream.of(line.replaceAll("['\"]", "").split(" ", -1))
                             .skip(1)
                             .map(word -> ours.getOrDefault(word, word))
