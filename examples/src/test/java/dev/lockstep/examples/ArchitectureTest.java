@@ -76,7 +76,7 @@ class ArchitectureTest {
                     && (type.isEnum() || type.isRecord() || type.isAssignableTo(Throwable.class)));
     private static final String SYNC_ROOMS =
             "No other module names `dev.lockstep.sync.internal`. Each of its packages uses only"
-                    + " itself and those named after it: `copy`, `preflight`, `psync`, `keywise`, `load`, `backup`, `copier`, `apply`, `archive`,"
+                    + " itself and those named after it: `copy`, `preflight`, `psync`, `keywise`, `load`, `backup`, `copier`, `memory`, `apply`, `archive`,"
                     + " `file`, `source`, `outlet`, `spool`, `server`, `command`, `rdb`, `key`, `trouble`.";
     private static final String SYNC_JOBS =
             "The jobs of `sync` do not name each other: `preflight`, `psync`, `keywise`, `load`, `backup`.";
@@ -88,7 +88,7 @@ class ArchitectureTest {
     private static final DescribedPredicate<JavaClass> DRILL_WORDS = wordsOf("dev.lockstep.drill");
     private static final String SYNC_API = "Sync SyncSettings SyncListener SyncProgress SyncException SyncMeters"
             + " Preflight Proof CutOver CutOverOrder CutOverListener OrderedCutOver Way Member Existing Verify VerifyListener VerifyProgress VerifyResult Difference Part"
-            + " Load LoadListener LoadResult Backup BackupListener BackupListing LossCandidate BackupState Restore FileCheck FolderCheck";
+            + " Load KeptKey LoadListener LoadResult Backup BackupListener BackupListing LossCandidate BackupState Restore FileCheck FolderCheck";
 
     private static final Map<String, Runnable> RULES = rules();
 
