@@ -34,6 +34,9 @@ final class MemoryLayout {
 
     private final Allocator allocator;
 
+    /** Since 5.3.1, jemalloc rounds large allocations only to pages. */
+    private final long maxRoundingBytes;
+
     /** Whether each key has an entry, a name and a value as three allocations, as in Redis before 8.2. */
     private final boolean hasEntries;
 
@@ -54,6 +57,9 @@ final class MemoryLayout {
         ServerVersion version = facts.version();
         String policy = facts.text("maxmemory_policy");
         this.allocator = allocator;
+        this.maxRoundingBytes = facts.text("mem_allocator").matches("jemalloc-([34]\\..*|5\\.[012]\\..*|5\\.3\\.0)")
+                ? Long.MAX_VALUE
+                : 4096;
         this.hasEntries = hasEntries(facts);
         this.packsListsAndSets = !hasEntries || version.atLeast(7, 2);
         this.sharesIntegers = !policy.endsWith("lru") && !policy.endsWith("lfu");
@@ -84,7 +90,7 @@ final class MemoryLayout {
         return switch (allocator) {
             case JEMALLOC_8, JEMALLOC_16 -> {
                 int quantum = allocator == Allocator.JEMALLOC_16 && bytes > 8 ? 16 : 8;
-                yield roundUp(bytes, Math.max(quantum, Long.highestOneBit(bytes - 1) / 4));
+                yield roundUp(bytes, Math.max(quantum, Math.min(maxRoundingBytes, Long.highestOneBit(bytes - 1) / 4)));
             }
             case GLIBC -> Math.max(24, roundUp(bytes + 8, 16) - 8);
             case PREFIXED -> bytes + Long.BYTES;
@@ -165,7 +171,7 @@ final class MemoryLayout {
                                 ? entry + sds(name.length()) + sds(value.length())
                                 : Math.max(
                                         element(family, name, value),
-                                        sharesFieldNames ? 0 : merged(name, value.length() + 2));
+                                        sharesFieldNames ? 0 : merged(name, value.length() + 4));
                     case SORTED_SET -> hasEntries ? entry + sds(name.length()) + allocation(40) : merged(name, 32);
                     case SET -> (packsListsAndSets ? 0 : entry) + sds(name.length());
                     default -> throw new IllegalArgumentException(family + " has no table");
