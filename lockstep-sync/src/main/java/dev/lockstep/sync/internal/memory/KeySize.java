@@ -40,6 +40,10 @@ final class KeySize {
     private long minElementBytes = Integer.MAX_VALUE;
     private long maxElementBytes;
     private long minTableOverhead = Integer.MAX_VALUE;
+
+    /** Of the elements that were added since the last removal. */
+    private long addedTableOverhead;
+
     private long maxLength;
     private boolean allIntegers = true;
 
@@ -103,7 +107,10 @@ final class KeySize {
     private long collectionBytes(boolean isHashTable) {
         return elements == 0
                 ? 0
-                : layout.collection(family, bytes + (isHashTable ? elements * minTableOverhead : 0), isHashTable);
+                : layout.collection(
+                        family,
+                        bytes + (isHashTable ? Math.max(addedTableOverhead, elements * minTableOverhead) : 0),
+                        isHashTable);
     }
 
     /** False if a command may have taken its last element. */
@@ -141,6 +148,7 @@ final class KeySize {
     long add(Text name, Text value) {
         long size = measure(name, value);
         elements++;
+        addedTableOverhead += layout.tableOverhead(family, name, value);
         bytes += size;
         uncertainBytes += family == Family.HASH && layout.sharesFieldNames() ? name.length() + 2 : 0;
         return size;
@@ -187,6 +195,7 @@ final class KeySize {
         Integer size = members == null ? null : members.remove(hash);
         if (size != null) {
             elements = Math.max(0, elements - 1);
+            addedTableOverhead = 0;
             bytes = Math.max(elements * minElementBytes, bytes - size);
         }
         return size != null;
@@ -223,6 +232,7 @@ final class KeySize {
         long bound = Math.min(bytes, Math.max(elements * minElementBytes, fewer));
         uncertainBytes += bytes - bound;
         bytes = bound;
+        addedTableOverhead = 0;
     }
 
     /** Any number of its elements may be gone.  */
@@ -231,6 +241,7 @@ final class KeySize {
                 bytes + bytes / 5 + elements * (minTableOverhead == 0 ? 2 : minTableOverhead + SLACK_PER_TABLE_ELEMENT);
         elements = 0;
         bytes = 0;
+        addedTableOverhead = 0;
         members = null;
         hasUntrackedMembers = false;
     }
