@@ -18,13 +18,11 @@ import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.StatusOutput;
-import io.lettuce.core.protocol.ProtocolKeyword;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.support.ConnectionPoolSupport;
 import io.netty.handler.codec.DecoderException;
 import io.netty.util.concurrent.FastThreadLocalThread;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -108,18 +106,7 @@ class ConnectionIT {
     }
 
     private static RedisFuture<String> byName(RedisAsyncCommands<String, String> calls, String name) {
-        ProtocolKeyword keyword = new ProtocolKeyword() {
-            @Override
-            public byte[] getBytes() {
-                return name.getBytes(StandardCharsets.US_ASCII);
-            }
-
-            @Override
-            public String toString() {
-                return name;
-            }
-        };
-        return calls.dispatch(keyword, new StatusOutput<>(StringCodec.UTF8));
+        return calls.dispatch(new Keyword(name), new StatusOutput<>(StringCodec.UTF8));
     }
 
     @Test
