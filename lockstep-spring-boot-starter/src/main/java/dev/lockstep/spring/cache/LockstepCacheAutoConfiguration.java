@@ -5,8 +5,8 @@ import dev.lockstep.spring.LockstepProperties;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
-import org.springframework.boot.autoconfigure.condition.ConditionalOnBooleanProperty;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
@@ -15,7 +15,7 @@ import org.springframework.core.env.Environment;
 
 /** Spring Cache in Redis, with near caches and without failures, as {@code spring.cache.*} and {@code lockstep.*} say. */
 @AutoConfiguration(after = LockstepAutoConfiguration.class)
-@ConditionalOnBooleanProperty(name = "lockstep.enabled", matchIfMissing = true)
+@ConditionalOnProperty(name = "lockstep.enabled", havingValue = "true", matchIfMissing = true)
 @EnableConfigurationProperties(LockstepCacheProperties.class)
 public class LockstepCacheAutoConfiguration {
 

@@ -15,9 +15,9 @@ import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
-import org.springframework.boot.autoconfigure.condition.ConditionalOnBooleanProperty;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.boot.context.properties.bind.BindHandler;
 import org.springframework.boot.context.properties.bind.Bindable;
@@ -35,7 +35,7 @@ import org.springframework.transaction.interceptor.TransactionAttributeSource;
 
 /** Spring's caches beside a database, where {@code lockstep.cache.NAME.database} wants them. */
 @AutoConfiguration(after = LockstepAutoConfiguration.class)
-@ConditionalOnBooleanProperty(name = "lockstep.enabled", matchIfMissing = true)
+@ConditionalOnProperty(name = "lockstep.enabled", havingValue = "true", matchIfMissing = true)
 @Conditional(LockstepDatabaseAutoConfiguration.Wanted.class)
 @EnableConfigurationProperties(LockstepDatabaseProperties.class)
 public class LockstepDatabaseAutoConfiguration {
