@@ -6,6 +6,12 @@ import java.nio.charset.StandardCharsets;
 /** A command name that Lettuce need not know. */
 record Keyword(String text) implements ProtocolKeyword {
     @Override
+    @SuppressWarnings("deprecation") // abstract in Lettuce 6.3 and 6.4
+    public String name() {
+        return toString();
+    }
+
+    @Override
     public byte[] getBytes() {
         return text.getBytes(StandardCharsets.UTF_8);
     }

@@ -68,7 +68,11 @@ record Credentials(RedisCredentialsProvider provider, boolean isForeign) {
 
     /** Whether the provider keeps sending new credentials. Lettuce then logs in again on each open connection. */
     boolean areRenewed() {
-        return provider.supportsStreaming();
+        try {
+            return provider.supportsStreaming();
+        } catch (NoSuchMethodError e) {
+            return false; // Lettuce before 6.6
+        }
     }
 
     /** A provider that answers or fails before the connection times out, so that the error names it and not the server. */

@@ -210,7 +210,7 @@ public final class TopologyWatcher implements AutoCloseable {
         if (failure instanceof LinkageError) {
             throw new IllegalStateException(
                     "The versions of Lettuce and Netty on the class path do not work together (" + failure
-                            + "). Lockstep works with Lettuce 6.6 and later, and the Netty that each release of it asks for",
+                            + "). Lockstep works with Lettuce 6.3 and later, and the Netty that each release of it asks for",
                     failure);
         }
         if (failure instanceof TopologyException known) {

@@ -150,9 +150,11 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
 
     @Override
     public <T> RedisCommand<K, V, T> dispatch(RedisCommand<K, V, T> command) {
-        if (command.getType() == CommandType.SSUBSCRIBE) {
+        // By name, since Lettuce 6.3 lacks these constants.
+        String name = command.getType() instanceof CommandType type ? type.name() : "";
+        if (name.equals("SSUBSCRIBE")) {
             wanted.addAll(channels(command));
-        } else if (command.getType() == CommandType.SUNSUBSCRIBE) {
+        } else if (name.equals("SUNSUBSCRIBE")) {
             List<ByteBuffer> unwanted = channels(command);
             if (unwanted.isEmpty()) {
                 wanted.clear();

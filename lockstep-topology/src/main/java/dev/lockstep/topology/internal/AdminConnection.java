@@ -265,6 +265,12 @@ public final class AdminConnection {
     /** A command's name. In lower case, so that Lettuce passes MULTI on as it is instead of collecting what follows. */
     private record Keyword(String text) implements ProtocolKeyword {
         @Override
+        @SuppressWarnings("deprecation") // abstract in Lettuce 6.3 and 6.4
+        public String name() {
+            return toString();
+        }
+
+        @Override
         public byte[] getBytes() {
             return text.getBytes(StandardCharsets.US_ASCII);
         }
