@@ -17,6 +17,8 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  *     brackets, as in lockstep.key-timeout.[request_rate_limiter]=300ms.
  * @param preferReplicas Which replicas get a read first: subnet:CIDR, regex:PATTERN, zone:NAME or lowest-latency. Default: those that
  *     spring.data.redis.lettuce.read-from selects.
+ * @param replaceRedissonFactory Whether templates, caches and listeners use Lockstep instead of Redisson's connection factory. Lockstep
+ *     connects to the servers of the RedissonClient, which stays as it is.
  */
 @ConfigurationProperties("lockstep")
 record ClientProperties(
@@ -24,7 +26,8 @@ record ClientProperties(
         @Nullable Integer maxWaitingThreads,
         @DefaultValue("false") boolean holdWhenIsolated,
         @DefaultValue Map<String, Duration> keyTimeout,
-        @Nullable String preferReplicas) {
+        @Nullable String preferReplicas,
+        @DefaultValue("false") boolean replaceRedissonFactory) {
 
     ClientProperties {
         if (maxWaitingThreads != null && maxWaitingThreads < 1) {

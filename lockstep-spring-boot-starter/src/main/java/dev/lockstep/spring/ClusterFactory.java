@@ -54,7 +54,7 @@ final class ClusterFactory implements AutoCloseable {
     }
 
     /** This client is seldom used, so it must find out by itself that a primary has changed. */
-    private static ClientOptions forCluster(ClientOptions options) {
+    static ClientOptions forCluster(ClientOptions options) {
         return ClusterClientOptions.builder(options)
                 .topologyRefreshOptions(ClusterTopologyRefreshOptions.enabled())
                 .build();

@@ -181,12 +181,21 @@ final class FactoryDeployment {
                     "STARTTLS is asked for, and Lockstep encrypts a connection from its first byte."
                             + " Remove startTls(), or set lockstep.enabled=false");
         }
-        SslVerifyMode verify = client.getVerifyMode();
+        SslVerifyMode verify = verifyMode();
         to.tls(new Tls(verify, null, null, null));
         if (verify != SslVerifyMode.NONE) {
             to.sslContext(context(client.getClientOptions()
                     .map(ClientOptions::getSslOptions)
                     .orElse(ClientOptions.DEFAULT_SSL_OPTIONS)));
+        }
+    }
+
+    @SuppressWarnings("deprecation") // Spring Data Redis 3.3 has only isVerifyPeer()
+    private SslVerifyMode verifyMode() {
+        try {
+            return client.getVerifyMode();
+        } catch (NoSuchMethodError e) {
+            return client.isVerifyPeer() ? SslVerifyMode.FULL : SslVerifyMode.NONE;
         }
     }
 

@@ -8,8 +8,6 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
@@ -17,14 +15,11 @@ import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.config.DestructionAwareBeanPostProcessor;
 import org.springframework.beans.factory.config.InstantiationAwareBeanPostProcessor;
 import org.springframework.core.env.Environment;
-import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 /** Replaces each {@link LettuceConnectionFactory} bean with a {@link LockstepConnectionFactory} before it starts. */
 final class FactoryReplacer
         implements BeanFactoryPostProcessor, DestructionAwareBeanPostProcessor, SmartInitializingSingleton {
-
-    private static final Logger log = LoggerFactory.getLogger(FactoryReplacer.class);
 
     private final ConfigurableListableBeanFactory beans;
     private final Environment environment;
@@ -41,7 +36,7 @@ final class FactoryReplacer
         beans.addBeanPostProcessor(new Early());
     }
 
-    /** Refuses what an endpoint cannot do, and warns of the factories that no post-processor sees before they start. */
+    /** Refuses what an endpoint cannot do. */
     @Override
     public void afterSingletonsInstantiated() {
         List<LockstepConnectionFactory> made;
@@ -49,16 +44,6 @@ final class FactoryReplacer
             made = List.copyOf(exchanged.values());
         }
         made.forEach(this::checkDurability);
-        for (String name : beans.getBeanNamesForType(RedisConnectionFactory.class, false, false)) {
-            if (beans.containsSingleton(name) && beans.getBean(name).getClass() == LettuceConnectionFactory.class) {
-                log.warn(
-                        "{} does not use Lockstep, and has none of its promises: it was registered as a"
-                                + " finished object, or made by a FactoryBean or for a BeanFactoryPostProcessor."
-                                + " Return it from a @Bean method, and let such a processor ask for it later, by"
-                                + " an ObjectProvider",
-                        name);
-            }
-        }
     }
 
     /** If Redis is down the application starts all the same, and the client refuses each such write before it is sent. */
@@ -80,15 +65,7 @@ final class FactoryReplacer
 
     @Override
     public Object postProcessBeforeInitialization(Object bean, String name) {
-        if (!(bean instanceof RedisConnectionFactory) || bean instanceof LockstepConnectionFactory) {
-            return bean;
-        }
         if (bean.getClass() != LettuceConnectionFactory.class) {
-            log.warn(
-                    "{} is a {}, which Lockstep does not replace: what uses it has none of Lockstep's promises. Lockstep is"
-                            + " built on Lettuce; remove spring.data.redis.client-type and the bean, or set lockstep.enabled=false",
-                    name,
-                    bean.getClass().getSimpleName());
             return bean;
         }
         LockstepConnectionFactory made = over((LettuceConnectionFactory) bean);
@@ -102,7 +79,7 @@ final class FactoryReplacer
         LockstepProperties own = beans.getBean(LockstepProperties.class);
         ClientProperties client = beans.getBean(ClientProperties.class);
         ObjectProvider<LockstepCustomizer> customizers = beans.getBeanProvider(LockstepCustomizer.class);
-        IgnoredSettings.tell(environment, plain.getClientConfiguration(), own, client);
+        IgnoredSettings.warnOfOptions(environment, plain.getClientConfiguration(), own, client);
         Views views = Views.of(own, plain.getClientConfiguration().getReadFrom(), client.preferReplicas());
         Deployment.Builder where = ListedNodes.addTo(FactoryDeployment.of(plain, own), environment)
                 .holdWhenIsolated(client.holdWhenIsolated());

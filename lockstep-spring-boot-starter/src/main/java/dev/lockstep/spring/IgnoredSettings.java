@@ -1,22 +1,31 @@
 package dev.lockstep.spring;
 
+import dev.lockstep.spring.internal.ForeignVariables;
+import dev.lockstep.topology.Deployment;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisURI;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.boot.context.properties.bind.BindHandler;
+import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.bind.BoundPropertiesTrackingBindHandler;
 import org.springframework.core.env.Environment;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
+import org.springframework.util.StringUtils;
 
-/** Logs the {@code spring.data.redis.*} properties and Lettuce options that Lockstep ignores or treats differently. */
+/** The client properties, {@code spring.data.redis.*} properties and Lettuce options that are set and have no effect. */
 final class IgnoredSettings {
 
     private static final Logger log = LoggerFactory.getLogger(IgnoredSettings.class);
 
     private static final String PREFIX = "spring.data.redis.";
+    private static final String TIMEOUT = PREFIX + "timeout";
     private static final String FAIL_FAST =
             "To let one use of Redis fail fast, name the prefix of its keys, as in lockstep.key-timeout.[request_rate_limiter]=300ms";
     static final List<String> NAMES = List.of(
@@ -41,37 +50,68 @@ final class IgnoredSettings {
 
     private IgnoredSettings() {}
 
-    /** Logs those that are set, at each start of the application. */
-    static void tell(
+    /** The reason for each property that none of these factories honours. */
+    static Map<String, String> with(
+            List<LockstepConnectionFactory> factories,
+            Environment environment,
+            LockstepProperties own,
+            ClientProperties client) {
+        Map<String, String> ignored = new TreeMap<>();
+        List<String> set = NAMES.stream()
+                .filter(name -> environment.containsProperty(PREFIX + name))
+                .toList();
+        if (!set.isEmpty()) {
+            ignored.put(
+                    PREFIX + (set.size() == 1 ? set.get(0) : "{" + String.join(", ", set) + "}"),
+                    "Lockstep has one connection per server and follows slots by itself");
+        }
+        if (environment.containsProperty(TIMEOUT)) {
+            ignored.put(
+                    TIMEOUT,
+                    "It does not end calls over Lockstep: lockstep.timeout does, after " + callTimeout(own, client)
+                            + ". " + FAIL_FAST);
+        }
+        if (StringUtils.hasText(client.preferReplicas())
+                && factories.stream().noneMatch(LockstepConnectionFactory::readsFromReplicas)) {
+            ignored.put("lockstep.prefer-replicas", "The primary answers all reads. Set lockstep.view=session");
+        }
+        if (own.durability().timeout() != null && !own.durability().isAsked()) {
+            ignored.put("lockstep.durability.timeout", "No write waits for replicas. Set lockstep.durability.replicas");
+        }
+        if (client.holdWhenIsolated()
+                && factories.stream().noneMatch(factory -> factory.deployment().mode() == Deployment.Mode.SENTINEL)) {
+            ignored.put("lockstep.hold-when-isolated", "It applies only to Sentinel");
+        }
+        return ignored;
+    }
+
+    /** All client properties that are set, for an application in which no factory uses Lockstep. */
+    static Map<String, String> withoutFactory(Environment environment) {
+        Map<String, String> ignored = new TreeMap<>();
+        BindHandler tracking = new ForeignVariables(new BoundPropertiesTrackingBindHandler(
+                property -> ignored.put(property.getName().toString(), "No connection factory uses Lockstep")));
+        Binder.get(environment).bind("lockstep", Bindable.of(LockstepProperties.class), tracking);
+        Binder.get(environment).bind("lockstep", Bindable.of(ClientProperties.class), tracking);
+        ignored.remove("lockstep.enabled");
+        ignored.remove(RedissonConfiguration.PROPERTY);
+        return ignored;
+    }
+
+    private static String callTimeout(LockstepProperties own, ClientProperties client) {
+        return own.timeout().toMillis() + " ms" + (client.waitForFailover() ? ", or as long as a failover needs" : "");
+    }
+
+    /** Warns of one factory's options that would fail fast with Lettuce. */
+    static void warnOfOptions(
             Environment environment,
             LettuceClientConfiguration client,
             LockstepProperties own,
             ClientProperties properties) {
-        String callTimeout = own.timeout().toMillis() + " ms"
-                + (properties.waitForFailover() ? ", or as long as a failover needs" : "");
-        List<String> set = NAMES.stream()
-                .map(PREFIX::concat)
-                .filter(environment::containsProperty)
-                .toList();
-        if (!set.isEmpty()) {
-            log.info(
-                    "Lockstep has one connection per server and follows slots by itself, so it ignores"
-                            + " these settings: {}",
-                    String.join(", ", set));
-        }
-        String timeout = PREFIX + "timeout";
-        if (environment.containsProperty(timeout)) {
-            log.info(
-                    "{}={} does not end calls, since a failover mostly takes longer: lockstep.timeout does, after {}. {}",
-                    timeout,
-                    environment.getProperty(timeout),
-                    callTimeout,
-                    FAIL_FAST);
-        }
+        String callTimeout = callTimeout(own, properties);
         List<String> options = new ArrayList<>(
                 client.getClientOptions().map(IgnoredSettings::failingFast).orElse(List.of()));
         Duration ofProperty =
-                Binder.get(environment).bind(timeout, Duration.class).orElse(RedisURI.DEFAULT_TIMEOUT_DURATION);
+                Binder.get(environment).bind(TIMEOUT, Duration.class).orElse(RedisURI.DEFAULT_TIMEOUT_DURATION);
         Duration command = client.getCommandTimeout();
         if (!command.isZero() && command.compareTo(own.timeout()) < 0 && properties.maxWaitingThreads() == null) {
             log.warn(

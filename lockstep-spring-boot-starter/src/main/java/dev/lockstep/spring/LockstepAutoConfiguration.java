@@ -13,8 +13,11 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
 import org.springframework.boot.context.properties.ConfigurationPropertiesBindHandlerAdvisor;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.ImportRuntimeHints;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.context.annotation.Role;
@@ -28,6 +31,8 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
             "org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration" // Spring Boot 4
         })
 @ConditionalOnProperty(name = "lockstep.enabled", havingValue = "true", matchIfMissing = true)
+@Conditional(VersionCheck.class)
+@Import(RedissonConfiguration.class)
 @EnableConfigurationProperties({LockstepProperties.class, ClientProperties.class})
 @ImportRuntimeHints(NativeHints.class)
 public class LockstepAutoConfiguration {
@@ -44,9 +49,14 @@ public class LockstepAutoConfiguration {
     }
 
     @Bean
-    @Lazy(false)
     static UnreadProperties lockstepUnreadProperties(ListableBeanFactory beans, Environment environment) {
         return new UnreadProperties(beans, environment);
+    }
+
+    @Bean
+    static ConfigurationReport lockstepConfigurationReport(
+            ConfigurableApplicationContext context, UnreadProperties unread) {
+        return new ConfigurationReport(context, unread);
     }
 
     /** The client behind the application's connections. Lazy, since tests may have no real factory. */

@@ -20,12 +20,15 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
  * being made. Only factories that do not use Lockstep are sent a command.
  *
  * @param isUp whether all factories can send calls
- * @param details what is known of each shard, and the promises that do not hold, for people
+ * @param details what is known of each shard, the promises that do not hold, and the {@link ConfigurationReport}, for people
  */
 record LockstepHealth(boolean isUp, Map<String, String> details) {
 
     static LockstepHealth of(ListableBeanFactory beans) {
-        Map<String, RedisConnectionFactory> factories = beans.getBeansOfType(RedisConnectionFactory.class);
+        Map<String, RedisConnectionFactory> factories =
+                new LinkedHashMap<>(beans.getBeansOfType(RedisConnectionFactory.class));
+        // Its servers are those of its replacement, and a PING would wait during a failover.
+        factories.values().removeIf(factory -> RedissonConfiguration.isReplaced(factory.getClass(), beans));
         Map<String, String> details = new LinkedHashMap<>();
         boolean up = true;
         for (Map.Entry<String, RedisConnectionFactory> entry : factories.entrySet()) {
@@ -59,6 +62,9 @@ record LockstepHealth(boolean isUp, Map<String, String> details) {
             }
         }
         beans.getBeanProvider(HealthDetails.class).forEach(more -> details.putAll(more.details()));
+        beans.getBean(ConfigurationReport.class)
+                .entries()
+                .forEach((subject, text) -> details.merge(subject, text, ConfigurationReport::join));
         return new LockstepHealth(up, details);
     }
 

@@ -14,10 +14,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.ListableBeanFactory;
-import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.BindException;
 import org.springframework.boot.context.properties.bind.BindHandler;
@@ -33,12 +30,19 @@ import org.springframework.boot.context.properties.source.ConfigurationPropertyS
 import org.springframework.boot.context.properties.source.UnboundElementsSourceFilter;
 import org.springframework.core.env.Environment;
 
-/** Warns of misspelt {@code lockstep.*} properties, whose promises would otherwise be missing silently. */
-final class UnreadProperties implements SmartInitializingSingleton {
-
-    private static final Logger log = LoggerFactory.getLogger(UnreadProperties.class);
+/** Finds misspelt {@code lockstep.*} properties, whose promises would otherwise be missing silently. */
+final class UnreadProperties {
 
     private static final String PREFIX = "lockstep";
+
+    private static final String NO_DATABASE_CACHE =
+            "It takes effect only with a database cache, and none is active. Set lockstep.cache.NAME.database,"
+                    + " with NAME in brackets if it has a dot, a colon or an asterisk";
+    private static final String NO_CACHING = "LockstepCacheAutoConfiguration is excluded";
+
+    /** Groups that are bound only if their auto-configuration applies, with the reason why it did not. */
+    private static final Map<String, String> CONDITIONAL_GROUPS = Map.of(
+            "cache", NO_DATABASE_CACHE, "database", NO_DATABASE_CACHE, "near-cache", NO_CACHING, "caching", NO_CACHING);
 
     private final ListableBeanFactory beans;
     private final Environment environment;
@@ -48,15 +52,7 @@ final class UnreadProperties implements SmartInitializingSingleton {
         this.environment = environment;
     }
 
-    @Override
-    public void afterSingletonsInstantiated() {
-        find().forEach(name -> log.warn("Lockstep ignores {}. {}", name, advice(name)));
-    }
-
     String advice(String unread) {
-        if (unread.equals("lockstep.database.create-tables")) {
-            return "It takes effect only with a database cache: lockstep.cache.NAME.database";
-        }
         String[] parts = unread.split("\\.", -1);
         List<Class<?>> types = boundTypes();
         for (int depth = 1; depth < parts.length && !types.isEmpty(); depth++) {
@@ -67,6 +63,9 @@ final class UnreadProperties implements SmartInitializingSingleton {
                             part -> DataObjectPropertyName.toDashedForm(part.getName()),
                             TreeMap::new,
                             mapping(RecordComponent::getType, toList())));
+            if (depth == 1 && !known.containsKey(parts[1]) && CONDITIONAL_GROUPS.containsKey(parts[1])) {
+                return CONDITIONAL_GROUPS.get(parts[1]);
+            }
             List<String> meant = Spelling.nearest(parts[depth], known.keySet());
             if (!known.containsKey(parts[depth]) && !meant.isEmpty()) {
                 parts[depth] = meant.get(0);

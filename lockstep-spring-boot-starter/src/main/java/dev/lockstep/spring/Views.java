@@ -13,7 +13,6 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.springframework.util.StringUtils;
 
 /**
  * The views that the properties ask for.
@@ -42,15 +41,13 @@ record Views(LockstepProperties properties, Reads reads, Consumer<Lockstep.Build
         if (reads == null) {
             reads = propagated ? Reads.SESSION : readFrom.map(Views::asLettuce).orElse(Reads.PRIMARY);
         }
-        if (reads == Reads.PRIMARY && properties.staleness() == null) {
-            if (properties.view() == null && readFrom.equals(Optional.of(ReadFrom.UPSTREAM_PREFERRED))) {
-                log.warn(
-                        "With read-from=upstream-preferred, Lockstep reads only from the primary, and reads wait for a failover. To read"
-                                + " from a replica meanwhile, set lockstep.view=primary-preferred. To keep waiting, set lockstep.view=primary");
-            } else if (StringUtils.hasText(preferReplicas)) {
-                log.warn(
-                        "lockstep.prefer-replicas is set, but the primary answers all reads. Set lockstep.view=session");
-            }
+        if (reads == Reads.PRIMARY
+                && properties.staleness() == null
+                && properties.view() == null
+                && readFrom.equals(Optional.of(ReadFrom.UPSTREAM_PREFERRED))) {
+            log.warn(
+                    "With read-from=upstream-preferred, Lockstep reads only from the primary, and reads wait for a failover. To read"
+                            + " from a replica meanwhile, set lockstep.view=primary-preferred. To keep waiting, set lockstep.view=primary");
         }
         return new Views(properties, reads, builder -> {
             if (preferReplicas != null && !preferReplicas.isBlank()) {

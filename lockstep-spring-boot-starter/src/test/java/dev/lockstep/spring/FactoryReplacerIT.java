@@ -86,7 +86,7 @@ class FactoryReplacerIT {
         Applications.runner()
                 .withInitializer(context ->
                         context.getBeanFactory().registerSingleton("finished", new LettuceConnectionFactory(server())))
-                .run(application -> assertThat(log).contains("finished does not use Lockstep", "@Bean"));
+                .run(application -> assertThat(log).contains("finished: does not use Lockstep", "@Bean"));
     }
 
     @Test

@@ -1,0 +1,134 @@
+package dev.lockstep.spring;
+
+import dev.lockstep.spring.internal.EffectiveSettings;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.context.ApplicationListener;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.event.ContextRefreshedEvent;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.util.function.SingletonSupplier;
+
+/** What is in effect, for the log at the start and for health: connection factories, caches, and ignored properties. */
+final class ConfigurationReport implements ApplicationListener<ContextRefreshedEvent> {
+
+    private static final Logger log = LoggerFactory.getLogger(ConfigurationReport.class);
+
+    private static final String WITHOUT_LOCKSTEP = "does not use Lockstep. ";
+    private static final String IGNORED = "ignored ";
+
+    private final ConfigurableApplicationContext context;
+    private final ConfigurableListableBeanFactory beans;
+    private final Supplier<Map<String, String>> unbound;
+
+    ConfigurationReport(ConfigurableApplicationContext context, UnreadProperties unread) {
+        this.context = context;
+        this.beans = context.getBeanFactory();
+        // Too slow for each health check.
+        this.unbound = SingletonSupplier.of(
+                () -> unread.find().stream().collect(Collectors.toMap(name -> name, unread::advice)));
+    }
+
+    @Override
+    public void onApplicationEvent(ContextRefreshedEvent event) {
+        if (!context.equals(event.getApplicationContext())) {
+            return; // of a child context
+        }
+        Map<String, String> entries = entries();
+        StringBuilder block = new StringBuilder("Lockstep configuration:");
+        entries.forEach((subject, text) -> block.append(String.format("%n  %s: %s", subject, text)));
+        if (entries.keySet().stream().anyMatch(subject -> subject.startsWith(IGNORED + "lockstep."))
+                || entries.values().stream().anyMatch(text -> text.startsWith(WITHOUT_LOCKSTEP))) {
+            log.warn("{}", block);
+        } else if (!entries.isEmpty()) {
+            log.info("{}", block);
+        }
+    }
+
+    /** By {@code factory NAME}, {@code cache NAME} and {@code ignored PROPERTY}. Waits for no server. */
+    Map<String, String> entries() {
+        Map<String, String> caches = new TreeMap<>();
+        Map<String, String> ignored = new TreeMap<>(unbound.get());
+        beans.getBeanProvider(EffectiveSettings.class).orderedStream().forEach(settings -> {
+            settings.caches().forEach((name, text) -> caches.merge(name, text, ConfigurationReport::join));
+            ignored.putAll(settings.ineffectiveProperties());
+        });
+
+        Map<String, String> entries = new LinkedHashMap<>();
+        List<LockstepConnectionFactory> factories = new ArrayList<>();
+        boolean allCreated = true;
+        for (String name : beans.getBeanNamesForType(RedisConnectionFactory.class, true, false)) {
+            boolean created = beans.containsSingleton(name); // a lazy factory stays lazy
+            allCreated &= created;
+            if (created && beans.getBean(name) instanceof LockstepConnectionFactory factory) {
+                factories.add(factory);
+                entries.put("factory " + name, "uses Lockstep, " + factory.deployment());
+            } else {
+                entries.put("factory " + name, describeOther(name, created));
+            }
+        }
+        ClientProperties client = beans.getBean(ClientProperties.class);
+        if (allCreated) {
+            ignored.putAll(
+                    factories.isEmpty()
+                            ? IgnoredSettings.withoutFactory(context.getEnvironment())
+                            : IgnoredSettings.with(
+                                    factories,
+                                    context.getEnvironment(),
+                                    beans.getBean(LockstepProperties.class),
+                                    client));
+        }
+        if (client.replaceRedissonFactory() && !beans.containsBeanDefinition(RedissonConfiguration.BEAN)) {
+            ignored.put(
+                    RedissonConfiguration.PROPERTY,
+                    "It applies if the only connection factory is declared as a RedissonConnectionFactory, without @Primary");
+        }
+        caches.forEach((name, text) -> entries.put("cache " + name, text));
+        ignored.forEach((property, reason) -> entries.put(IGNORED + property, reason));
+        return entries;
+    }
+
+    static String join(String first, String second) {
+        return first + "; " + second;
+    }
+
+    private String describeOther(String name, boolean created) {
+        Class<?> type = beans.getType(name, false);
+        if (type == null || (!created && type.isAssignableFrom(LettuceConnectionFactory.class))) {
+            return "not created yet";
+        }
+        if (RedissonConfiguration.isReplaced(type, beans)) {
+            List<String> users = Stream.of(beans.getDependentBeans(name))
+                    .filter(user -> !user.equals(RedissonConfiguration.BEAN))
+                    .toList();
+            return users.isEmpty()
+                    ? "replaced by " + RedissonConfiguration.BEAN
+                    : WITHOUT_LOCKSTEP + "It is still injected into " + String.join(", ", users)
+                            + ". Inject RedisConnectionFactory by type there";
+        }
+        if (RedissonConfiguration.isApplicable(beans)
+                && !beans.getBean(ClientProperties.class).replaceRedissonFactory()) {
+            return WITHOUT_LOCKSTEP + "Set " + RedissonConfiguration.PROPERTY
+                    + "=true to put templates, caches and listeners on Lockstep. The RedissonClient stays as it is";
+        }
+        if (type == LettuceConnectionFactory.class) {
+            return WITHOUT_LOCKSTEP
+                    + "It was registered as a finished object, or made by a FactoryBean or for a BeanFactoryPostProcessor."
+                    + " Return it from a @Bean method, and let such a processor ask for it later, by an ObjectProvider";
+        }
+        boolean jedis = "jedis".equalsIgnoreCase(context.getEnvironment().getProperty("spring.data.redis.client-type"));
+        return WITHOUT_LOCKSTEP + "It is a " + type.getName()
+                + ", and only a plain LettuceConnectionFactory is replaced"
+                + (jedis ? ". Remove spring.data.redis.client-type" : "");
+    }
+}

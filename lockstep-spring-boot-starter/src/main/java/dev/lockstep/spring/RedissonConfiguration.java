@@ -1,0 +1,67 @@
+package dev.lockstep.spring;
+
+import io.lettuce.core.resource.ClientResources;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.springframework.beans.factory.ListableBeanFactory;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Condition;
+import org.springframework.context.annotation.ConditionContext;
+import org.springframework.context.annotation.Conditional;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Primary;
+import org.springframework.core.type.AnnotatedTypeMetadata;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+
+/**
+ * Adds a primary connection factory for Redisson's servers. Redisson's beans stay as they are, so the order of auto-configurations does
+ * not matter, and its factory can still be injected by its class.
+ */
+@Configuration(proxyBeanMethods = false)
+class RedissonConfiguration {
+
+    static final String PROPERTY = "lockstep.replace-redisson-factory";
+    static final String BEAN = "lockstepPrimaryConnectionFactory";
+
+    /** Spring does not offer a bean to itself, so the parameter is Redisson's factory. {@link FactoryReplacer} replaces the result. */
+    @Bean(BEAN)
+    @Primary
+    @Conditional(Requested.class)
+    LettuceConnectionFactory primaryConnectionFactory(
+            RedisConnectionFactory redisson, ObjectProvider<ClientResources> resources) {
+        return new RedissonSettings(redisson).toLettuce(resources.getIfUnique());
+    }
+
+    static boolean isRedisson(@Nullable Class<?> factory) {
+        return factory != null
+                && factory.getName().equals("org.redisson.spring.data.connection.RedissonConnectionFactory");
+    }
+
+    static boolean isReplaced(Class<?> factory, ListableBeanFactory beans) {
+        return isRedisson(factory) && beans.containsBeanDefinition(BEAN);
+    }
+
+    /** Among several factories, a new primary one could move a template to other servers. */
+    static boolean isApplicable(ConfigurableListableBeanFactory beans) {
+        String[] names = beans.getBeanNamesForType(RedisConnectionFactory.class, true, false);
+        return names.length == 1
+                && isRedisson(beans.getType(names[0], false))
+                && !(beans.containsBeanDefinition(names[0])
+                        && beans.getBeanDefinition(names[0]).isPrimary());
+    }
+
+    static final class Requested implements Condition {
+
+        @Override
+        public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
+            return Binder.get(context.getEnvironment())
+                            .bind(PROPERTY, Boolean.class)
+                            .orElse(false)
+                    && isApplicable(Objects.requireNonNull(context.getBeanFactory()));
+        }
+    }
+}
