@@ -1,7 +1,9 @@
 package dev.lockstep.sync.internal.backup;
 
 import dev.lockstep.sync.internal.archive.MomentLimits;
-import java.util.Arrays;
+import dev.lockstep.sync.internal.server.Distance;
+import java.util.ArrayDeque;
+import java.util.Deque;
 
 /** Decides when to ask for a moment, so that all answers arrive just before a full second. Confined to one thread. */
 final class MomentSchedule {
@@ -10,17 +12,38 @@ final class MomentSchedule {
     /** It asks nearly as early as {@link MomentLimits} allows, which leaves a busy machine the most time. */
     private static final long LEAD = MomentLimits.BEFORE_A_SECOND.toMillis() - 10;
 
-    private final long[] answerMillis = new long[5];
-    private int next;
+    private static final int RECENT_ANSWERS = 5;
+    private static final int BASELINE_ANSWERS = 60;
 
-    void answeredIn(long millis) {
-        answerMillis[next] = millis;
-        next = (next + 1) % answerMillis.length;
+    /** Newest first. */
+    private final Deque<Long> answerMillis = new ArrayDeque<>();
+
+    private long leadMillis = LEAD;
+
+    /**
+     * On a busy machine one primary answers late while another answers at once, and an earlier question would make that one's position
+     * too old. So a delay counts only if it has lasted for a minute, as in a large cluster, or if a round trip explains it: the network
+     * has become slow, or moving slots need a second question.
+     *
+     * @param millis until the last primary had answered
+     * @param distance of the farthest primary
+     */
+    void answeredIn(long millis, Distance distance) {
+        answerMillis.addFirst(millis);
+        if (answerMillis.size() > BASELINE_ANSWERS) {
+            answerMillis.removeLast();
+        }
+        if (answerMillis.size() >= RECENT_ANSWERS) {
+            long expectedMillis = Math.min(minOfLast(RECENT_ANSWERS), minOfLast(BASELINE_ANSWERS) + distance.millis());
+            leadMillis = Math.max(LEAD, expectedMillis + LEAD / 2);
+        }
     }
 
-    /** Only the quickest of the latest answers counts: it shows a slow network, while a single slow one shows a busy machine. */
+    private long minOfLast(int answers) {
+        return answerMillis.stream().limit(answers).min(Long::compare).orElseThrow();
+    }
+
     long millisToWait(long now) {
-        long lead = Math.max(LEAD, Arrays.stream(answerMillis).min().orElseThrow() + LEAD / 2);
-        return SECOND - (now + lead) % SECOND;
+        return SECOND - (now + leadMillis) % SECOND;
     }
 }

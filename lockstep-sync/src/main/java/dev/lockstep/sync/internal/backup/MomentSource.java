@@ -59,7 +59,7 @@ final class MomentSource implements AutoCloseable {
     RecordedMoment nextByClock() throws RetryLaterException, InterruptedException {
         Thread.sleep(schedule.millisToWait(clock.millis()));
         RecordedMoment moment = ask(0);
-        schedule.answeredIn(took.toMillis());
+        schedule.answeredIn(took.toMillis(), nodes.distance());
         return moment;
     }
 

@@ -2,8 +2,10 @@ package dev.lockstep.sync.internal.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.sync.internal.server.Distance;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class MomentScheduleTest {
@@ -12,9 +14,13 @@ class MomentScheduleTest {
     private long now = 1_798_429_067_123L;
 
     /** Returns at which millisecond of a second the answer arrives. */
-    private long ask(long took) {
+    private long ask(long roundTrip) {
+        return ask(roundTrip, roundTrip);
+    }
+
+    private long ask(long took, long roundTrip) {
         now += schedule.millisToWait(now) + took;
-        schedule.answeredIn(took);
+        schedule.answeredIn(took, new Distance(roundTrip));
         return now % 1_000;
     }
 
@@ -50,5 +56,30 @@ class MomentScheduleTest {
 
         assertThat(ask(0)).isEqualTo(910);
         assertThat(now / 1_000).isEqualTo(second);
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {57, 300})
+    void aBusyMachineDoesNotMakeTheQuestionEarly(long took) {
+        ask(3, 1);
+        for (int i = 0; i < 50; i++) {
+            assertThat(Math.floorMod(ask(took, 10) - took, 1_000))
+                    .as("when the question is sent")
+                    .isEqualTo(910);
+        }
+    }
+
+    @ParameterizedTest(name = "{0}")
+    @CsvSource({
+        "a failover to a far primary, 1, 150, 150, 5",
+        "slots that move in a far cluster, 150, 300, 150, 5",
+        "a cluster that has grown, 1, 150, 1, 60"
+    })
+    void aLastingDelayMakesTheQuestionEarly(String cause, long before, long took, long roundTrip, int answers) {
+        ask(before);
+        for (int i = 0; i < answers; i++) {
+            ask(took, roundTrip);
+        }
+        assertThat(ask(took, roundTrip)).isEqualTo(955);
     }
 }
