@@ -15,7 +15,7 @@ import java.util.List;
  * {TAG}:copy:N       only within one transaction       CrossSlots
  * {TAG}:part         a large value while it is built   LargeValues, in the database of the value
  * {TAG of 0}:parts   which of these there are          LargeValues
- * {TAG}:trial        expires as it is written          ModuleTrial, LimitedNode
+ * {TAG}:trial        expires within seconds            ModuleTrial, LimitedNode
  * {TAG of 0}:lanes   phase and position of each shard  TargetStore, for ShardRecordWriter
  *                    which keys, and from where        TargetStore
  *                    the register of named copies      CopyRegister, in the unnamed key
@@ -34,6 +34,9 @@ import java.util.List;
  * @param name of a copy that shares its target with others, which stands before the tag; empty for one that does not
  */
 public record OwnKeys(String name) {
+
+    /** A lease consists of {@link #owner()} and {@link #epoch()}. */
+    public static final int LEASE_KEY_COUNT = 2;
 
     /** The beginning of the own keys of all copies. */
     public static final String PREFIX = "lockstep:ck:";

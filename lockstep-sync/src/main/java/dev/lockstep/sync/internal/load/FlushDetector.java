@@ -1,15 +1,19 @@
 package dev.lockstep.sync.internal.load;
 
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.server.CommandStats;
+import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 
 /** Notices that another client has flushed the target during a load, which itself replays flushes key by key. Confined to one thread. */
 final class FlushDetector {
@@ -24,14 +28,20 @@ final class FlushDetector {
     }
 
     /** Earlier flushes do not matter. */
-    void reset(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+    void reset() {
         baseline.clear();
-        baseline.putAll(read(primaries));
+    }
+
+    /** Flushes count from now on, or from an earlier call since the last {@link #reset}. */
+    void watch(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        if (!primaries.all().stream().allMatch(primary -> baseline.containsKey(primary.node()))) {
+            read(primaries).forEach(baseline::putIfAbsent);
+        }
     }
 
     /** Call it before each attempt. It writes the markers of {@link ReplicaWait}, which tell whether a FLUSHDB was of database 0. */
     void mark(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        read(primaries).forEach(baseline::putIfAbsent);
+        watch(primaries);
         ReplicaWait.by(primaries, context);
     }
 
@@ -66,9 +76,15 @@ final class FlushDetector {
     private static Map<NodeAddress, Flushes> read(TargetNodes primaries)
             throws RetryLaterException, InterruptedException {
         Map<NodeAddress, Flushes> flushes = new HashMap<>();
-        for (ServerConnection node : primaries.connections()) {
+        CommandWords info = CommandWords.of("INFO", "commandstats");
+        List<ServerConnection> nodes = primaries.connections();
+        List<CompletableFuture<Reply>> sent =
+                nodes.stream().map(node -> node.send(info)).toList();
+        for (int i = 0; i < nodes.size(); i++) {
+            ServerConnection node = nodes.get(i);
+            // A service may refuse this section.
             Map<String, Long> calls = CommandStats.calls(
-                    node.askOrError("INFO", "commandstats").info().text());
+                    node.awaitOrError(sent.get(i), info).info().text());
             flushes.put(
                     node.node(), new Flushes(calls.getOrDefault("flushall", 0L), calls.getOrDefault("flushdb", 0L)));
         }

@@ -47,7 +47,7 @@ final class LinkedKeys {
     }
 
     private final Map<DatabaseKey, Node> nodes = new HashMap<>();
-    private final BitSet overflown = new BitSet();
+    private final BitSet overflowed = new BitSet();
     private long remainingBytes;
 
     LinkedKeys(long maxHeapBytes) {
@@ -81,7 +81,7 @@ final class LinkedKeys {
                 remainingBytes -= BYTES_PER_KEY + key.name().remaining();
                 nodes.put(key, node);
             } else {
-                overflown.set(bitOf(key));
+                overflowed.set(bitOf(key));
             }
         }
         return node;
@@ -120,7 +120,7 @@ final class LinkedKeys {
         if (node != null) {
             return OptionalInt.of(node.root().rank);
         }
-        return overflown.get(bitOf(key)) ? OptionalInt.of(0) : OptionalInt.empty();
+        return overflowed.get(bitOf(key)) ? OptionalInt.of(0) : OptionalInt.empty();
     }
 
     Set<DatabaseKey> keys() {

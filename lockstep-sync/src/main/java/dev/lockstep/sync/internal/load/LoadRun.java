@@ -4,6 +4,7 @@ import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.LoadListener;
 import dev.lockstep.sync.LoadResult;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.memory.TargetFullException;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyOptions;
@@ -210,7 +211,7 @@ public final class LoadRun {
         } else if (options.existing == Existing.REPLACE && !loads) {
             new ExistingKeys(primaries, context).warnOfReplace();
         }
-        return TargetLoad.keys(primaries) - (unfinished.wasThere() ? 3 : 2); // the lease has two keys
+        return primaries.keyCount() - OwnKeys.LEASE_KEY_COUNT - (unfinished.wasThere() ? 1 : 0);
     }
 
     private LoadResult load(
@@ -332,6 +333,6 @@ public final class LoadRun {
         ReplicaWait.removeMarkers(primaries);
         keeper.stopRenewing();
         primaries.records().ask("DEL", primaries.own().owner(), primaries.own().epoch());
-        return TargetLoad.keys(primaries);
+        return primaries.keyCount();
     }
 }

@@ -126,7 +126,7 @@ final class TargetLoad {
                             "The files have more keys than this heap can track. So the load needs more time and memory, and a dry run names only some of"
                                     + " the kept keys. Raise the heap, as with JDK_JAVA_OPTIONS=-Xmx8g");
         }
-        flushes.reset(primaries);
+        flushes.watch(primaries);
         found.readTarget(primaries, kept, progress);
         return found;
     }
@@ -259,7 +259,7 @@ final class TargetLoad {
     long load(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
         if (missing == null) {
             awaitFreeing(primaries, progress);
-            flushes.reset(primaries);
+            flushes.reset();
         }
         flushes.mark(primaries);
         long evicted = evicted(primaries);
@@ -412,14 +412,6 @@ final class TargetLoad {
     private static long evicted(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         return primaries.facts().stream()
                 .mapToLong(server -> server.number("evicted_keys"))
-                .sum();
-    }
-
-    /** How many keys the target has in all its databases. */
-    static long keys(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        return primaries.facts().stream()
-                .flatMap(server -> server.keys().values().stream())
-                .mapToLong(Long::longValue)
                 .sum();
     }
 }

@@ -104,7 +104,7 @@ final class CommandSizes {
         }
         KeySize size = table.remove(database, key);
         if (family != null && (size == null || size.family != family)) {
-            long opaqueBytes = size != null && size.family == Family.OTHER ? size.likely() : 0;
+            long opaqueBytes = size != null && size.family == Family.OTHER ? size.estimatedBytes() : 0;
             size = new KeySize(family, table.layout);
             size.addUncertain(opaqueBytes);
         }
@@ -161,7 +161,7 @@ final class CommandSizes {
         long[] inputs = inputsOf(command, words).stream()
                 .mapToLong(key -> {
                     KeySizeTable table = tables.apply(key);
-                    return table == null ? 0 : table.likelyOf(database, key);
+                    return table == null ? 0 : table.estimatedBytesOf(database, key);
                 })
                 .toArray();
         long bytes = maxDerivedBytes(command, inputs);
@@ -213,13 +213,14 @@ final class CommandSizes {
             case SETRANGE -> size.growTo(extent(command, words));
             case SETBIT, BITFIELD -> {
                 if (table.layout.compressesBitmaps()) {
-                    size.addUncertain(Math.max(0, extent(command, words) - size.likely()));
+                    size.addUncertain(Math.max(0, extent(command, words) - size.estimatedBytes()));
                 } else {
                     size.growTo(extent(command, words));
                 }
             }
             case PFADD ->
-                size.addUncertain(size.likely() < DENSE_HYPERLOGLOG ? Math.min(DENSE_HYPERLOGLOG, 8L * count) : 0);
+                size.addUncertain(
+                        size.estimatedBytes() < DENSE_HYPERLOGLOG ? Math.min(DENSE_HYPERLOGLOG, 8L * count) : 0);
             case LPUSH, RPUSH, LPUSHX, RPUSHX ->
                 IntStream.range(2, count).forEach(i -> size.add(Text.of(words.view(i)), Text.NONE));
             case LINSERT, LSET -> {

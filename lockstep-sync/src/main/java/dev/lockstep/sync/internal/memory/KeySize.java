@@ -78,16 +78,16 @@ final class KeySize {
         return size;
     }
 
-    long least() {
+    long minBytes() {
         if (family == Family.STRING) {
             return layout.string(string);
         }
         return family == Family.LIST && layout.compressesLists() ? 0 : collectionBytes(isHashTable(false));
     }
 
-    long likely() {
+    long estimatedBytes() {
         boolean isHashTable = isHashTable(true);
-        long known = family == Family.STRING ? least() : collectionBytes(isHashTable);
+        long known = family == Family.STRING ? minBytes() : collectionBytes(isHashTable);
         long slack = family == Family.STREAM
                 ? SLACK_PER_STREAM
                 : family == Family.SORTED_SET && isHashTable ? SLACK_PER_SKIP_LIST : 0;
@@ -212,10 +212,10 @@ final class KeySize {
     }
 
     /** Adds an element that has about so many bytes, but may be empty. */
-    void addEstimated(long likelyBytes) {
-        long least = add(Text.NONE, Text.NONE);
-        uncertainBytes += Math.max(0, likelyBytes - least);
-        maxElementBytes = Math.max(maxElementBytes, likelyBytes);
+    void addEstimated(long estimatedBytes) {
+        long minBytes = add(Text.NONE, Text.NONE);
+        uncertainBytes += Math.max(0, estimatedBytes - minBytes);
+        maxElementBytes = Math.max(maxElementBytes, estimatedBytes);
     }
 
     /** Removes so many elements, which may be the largest. */
@@ -235,7 +235,7 @@ final class KeySize {
         addedTableOverhead = 0;
     }
 
-    /** Any number of its elements may be gone.  */
+    /** Any number of its elements may be gone. */
     void removeUnknown() {
         uncertainBytes +=
                 bytes + bytes / 5 + elements * (minTableOverhead == 0 ? 2 : minTableOverhead + SLACK_PER_TABLE_ELEMENT);

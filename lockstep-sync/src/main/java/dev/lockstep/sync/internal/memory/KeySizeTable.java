@@ -20,7 +20,8 @@ final class KeySizeTable {
     private static final int STANDARD_ERRORS = 3;
 
     /** @param isTemporary whether the load removes it at its end */
-    private record Entry(KeySize size, int database, boolean isTemporary, long least, long likely, int prefixBytes) {}
+    private record Entry(
+            KeySize size, int database, boolean isTemporary, long minBytes, long estimatedBytes, int prefixBytes) {}
 
     private final class Sum {
         long total;
@@ -49,11 +50,11 @@ final class KeySizeTable {
     private long members;
     private long weight = 1;
     private long threshold;
-    private Sum least = new Sum();
-    private Sum likely = new Sum();
-    private long leastPeak;
-    private long likelyPeak;
-    private long largestDerived;
+    private Sum minBytes = new Sum();
+    private Sum estimatedBytes = new Sum();
+    private long minPeakBytes;
+    private long estimatedPeakBytes;
+    private long largestDerivedBytes;
 
     /** Of the keys that {@link #forgetAll} has dropped. */
     private long forgottenBytes;
@@ -82,18 +83,20 @@ final class KeySizeTable {
     }
 
     /** With the buffers of a large request, which count too. */
-    void recordPeak(long leastBuffers, long likelyBuffers) {
-        leastPeak = Math.max(leastPeak, least.total - least.error() + leastBuffers);
-        likelyPeak = Math.max(likelyPeak, likely.total + likely.error() + forgottenBytes + likelyBuffers);
+    void recordPeak(long minBufferBytes, long estimatedBufferBytes) {
+        minPeakBytes = Math.max(minPeakBytes, minBytes.total - minBytes.error() + minBufferBytes);
+        estimatedPeakBytes = Math.max(
+                estimatedPeakBytes,
+                estimatedBytes.total + estimatedBytes.error() + forgottenBytes + estimatedBufferBytes);
     }
 
     void recordDerived(long bytes) {
-        largestDerived = Math.max(largestDerived, bytes + threshold); // the sample may lack a smaller input
+        largestDerivedBytes = Math.max(largestDerivedBytes, bytes + threshold); // the sample may lack a smaller input
     }
 
-    long likelyOf(int database, byte[] name) {
+    long estimatedBytesOf(int database, byte[] name) {
         Entry entry = entries.get(hashOf(database, name));
-        return entry == null ? 0 : entry.likely;
+        return entry == null ? 0 : entry.estimatedBytes;
     }
 
     @Nullable
@@ -111,13 +114,13 @@ final class KeySizeTable {
     void put(int database, byte[] name, KeySize size) {
         byte[] realName = Staging.realName(name);
         long keyBytes = layout.key(realName.length, size.expires);
-        long valueBytes = size.likely();
+        long valueBytes = size.estimatedBytes();
 
         Entry entry = new Entry(
                 size,
                 database,
                 !remains.test(DatabaseKey.of(database, realName)),
-                size.surelyExists() ? keyBytes + size.least() : 0,
+                size.surelyExists() ? keyBytes + size.minBytes() : 0,
                 keyBytes + keyBytes / 4 + valueBytes,
                 (int) (layout.key(name.length, size.expires) - keyBytes));
         long hash = hashOf(database, name);
@@ -132,14 +135,16 @@ final class KeySizeTable {
     }
 
     private void count(long hash, Entry entry, int sign) {
-        least.add(hash, entry.isTemporary ? 0 : entry.least, sign);
-        likely.add(hash, entry.likely + entry.prefixBytes, sign);
+        minBytes.add(hash, entry.isTemporary ? 0 : entry.minBytes, sign);
+        estimatedBytes.add(hash, entry.estimatedBytes + entry.prefixBytes, sign);
         members += (long) sign * entry.size.trackedMembers();
     }
 
     private void compact() {
-        long[] sizes =
-                entries.values().stream().mapToLong(Entry::likely).sorted().toArray();
+        long[] sizes = entries.values().stream()
+                .mapToLong(Entry::estimatedBytes)
+                .sorted()
+                .toArray();
         threshold = Math.max(threshold, 2 * sizes[sizes.length / 8 * 7]);
         dropUnsampled();
         while (entries.size() > maxKeys / 2) {
@@ -150,7 +155,7 @@ final class KeySizeTable {
     }
 
     private void dropUnsampled() {
-        entries.entrySet().removeIf(each -> !isSampled(each.getKey()) && each.getValue().likely <= threshold);
+        entries.entrySet().removeIf(each -> !isSampled(each.getKey()) && each.getValue().estimatedBytes <= threshold);
     }
 
     private boolean isSampled(long hash) {
@@ -162,8 +167,8 @@ final class KeySizeTable {
             weight = 1;
             threshold = 0;
         }
-        least = new Sum();
-        likely = new Sum();
+        minBytes = new Sum();
+        estimatedBytes = new Sum();
         members = 0;
         entries.forEach((hash, entry) -> count(hash, entry, 1));
     }
@@ -177,7 +182,7 @@ final class KeySizeTable {
 
     /** Any key may be gone, or be in another database. */
     void forgetAll() {
-        forgottenBytes += likely.total + likely.error();
+        forgottenBytes += estimatedBytes.total + estimatedBytes.error();
         entries.clear();
         recount();
     }
@@ -185,13 +190,13 @@ final class KeySizeTable {
     Estimate estimate() {
         recordPeak();
         Sum atEnd = new Sum();
-        entries.forEach((hash, entry) -> atEnd.add(hash, entry.isTemporary ? 0 : entry.likely, 1));
+        entries.forEach((hash, entry) -> atEnd.add(hash, entry.isTemporary ? 0 : entry.estimatedBytes, 1));
         return new Estimate(
-                leastPeak,
-                Math.max(0, least.total - least.error()),
-                likelyPeak,
+                minPeakBytes,
+                Math.max(0, minBytes.total - minBytes.error()),
+                estimatedPeakBytes,
                 atEnd.total + atEnd.error() + forgottenBytes,
-                largestDerived);
+                largestDerivedBytes);
     }
 
     private long hashOf(int database, byte[] name) {

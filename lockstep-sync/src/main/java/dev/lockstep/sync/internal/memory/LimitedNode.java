@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -23,12 +24,9 @@ record LimitedNode(MemoryLayout layout, boolean evictsExpiring) {
     /** The object, the table entry and the name's header of the first trial value. */
     private static final int TRIAL_BYTES = 24 + 24 + 2;
 
+    /** Unlike {@link ServerConnection#facts}, it throws an error such as BUSY, which must not count as no limit. */
     static ServerFacts facts(TargetNode primary) throws RetryLaterException, InterruptedException {
         return ServerFacts.of(primary.node(), primary.connection().ask("INFO"), Map.of());
-    }
-
-    static long keyCount(ServerFacts facts) {
-        return facts.keys().values().stream().mapToLong(Long::longValue).sum();
     }
 
     /** What the server compares with its {@code maxmemory}. */
@@ -54,25 +52,35 @@ record LimitedNode(MemoryLayout layout, boolean evictsExpiring) {
         return new LimitedNode(new MemoryLayout(facts, format, allocatorOf(node, facts, trialKey)), evictsExpiring);
     }
 
-    /** INFO does not say how the allocator rounds, so this compares two values whose objects have 24 and 25 bytes. */
+    /** INFO does not say how the allocator rounds, so this compares the sizes of two trial values. */
     private static MemoryLayout.Allocator allocatorOf(ServerConnection node, ServerFacts facts, byte[] trialKey)
             throws RetryLaterException, InterruptedException {
-        long step = -1;
-        long overhead = 0;
-        if (MemoryLayout.hasEntries(facts)) {
-            CommandWords usage = TargetMemory.usageOf(trialKey);
-            CommandWords set = CommandWords.of("SET", "", "four", "PX", "10000").with(1, trialKey);
-            List<Reply> replies = node.askAll(
-                    List.of(set, usage, set.with(2, ascii("five!")), usage, CommandWords.of(ascii("DEL"), trialKey)));
-            if (replies.stream().noneMatch(reply -> reply instanceof Reply.Failure || reply instanceof Reply.Nil)) {
-                step = replies.get(3).number(0) - replies.get(1).number(0);
-                overhead = replies.get(1).number(0) - trialKey.length - TRIAL_BYTES;
+        // The first value needs an allocation of at most 24 bytes, and the second one of 25 to 32.
+        // Newer releases embed a short value in its key's allocation, until SETRANGE changes it.
+        boolean hasEntries = MemoryLayout.hasEntries(facts);
+        List<CommandWords> commands = new ArrayList<>();
+        for (int length : hasEntries ? List.of(4, 5) : List.of(18, 26)) {
+            commands.add(CommandWords.of("SET", "", "x".repeat(length), "PX", "10000")
+                    .with(1, trialKey));
+            if (!hasEntries) {
+                commands.add(CommandWords.of("SETRANGE", "", "0", "y").with(1, trialKey));
             }
+            commands.add(TargetMemory.usageOf(trialKey));
         }
+        int commandsPerValue = commands.size() / 2;
+        commands.add(CommandWords.of(ascii("DEL"), trialKey));
+        List<Reply> replies = node.askAll(commands);
+        long firstBytes = replies.get(commandsPerValue - 1).number(0);
+        long step = replies.stream().anyMatch(reply -> reply instanceof Reply.Failure || reply instanceof Reply.Nil)
+                ? -1
+                : replies.get(2 * commandsPerValue - 1).number(0) - firstBytes;
         if (facts.text("mem_allocator").startsWith("jemalloc")) {
             return step == 0 ? MemoryLayout.Allocator.JEMALLOC_16 : MemoryLayout.Allocator.JEMALLOC_8;
         }
-        if (step == 1 && overhead >= 2 * Long.BYTES) {
+        if (!hasEntries) {
+            return MemoryLayout.Allocator.UNKNOWN;
+        }
+        if (step == 1 && firstBytes - trialKey.length - TRIAL_BYTES >= 2 * Long.BYTES) {
             return MemoryLayout.Allocator.PREFIXED;
         }
         return step == 16 ? MemoryLayout.Allocator.GLIBC : MemoryLayout.Allocator.UNKNOWN;

@@ -39,7 +39,7 @@ public final class MemoryGuard implements WriteAdmission {
 
     private static final int ROUND_TRIPS_PER_INTERVAL = 20;
 
-    /** Within this time a server shrinks idle buffers, and frees unlinked values. */
+    /** Within this time a server shrinks idle buffers, frees unlinked values, and finishes rehashing a small table. */
     private static final long RECLAIM_NANOS = TimeUnit.SECONDS.toNanos(4);
 
     private static final long POLL_MILLIS = 20;
@@ -84,9 +84,9 @@ public final class MemoryGuard implements WriteAdmission {
     }
 
     /** What a load leaves free: 1% of the limit, but at most half of the room, so that a few keys fit into a nearly full server. */
-    static long reserveOf(long maxBytes, long roomBytes) {
+    static long reserveOf(long maxBytes, long freeBytes) {
         return Math.max(
-                0, Math.min(roomBytes / 2, Math.max(MIN_RESERVE_BYTES, Math.min(MAX_RESERVE_BYTES, maxBytes / 100))));
+                0, Math.min(freeBytes / 2, Math.max(MIN_RESERVE_BYTES, Math.min(MAX_RESERVE_BYTES, maxBytes / 100))));
     }
 
     @Override
@@ -101,7 +101,7 @@ public final class MemoryGuard implements WriteAdmission {
         MemoryLayout layout = account.watched.layout;
         long bytes = layout.key(nameLength, true)
                 + withBuffers(
-                        layout, value.length(), KeySize.of(value, layout, 0).likely());
+                        layout, value.length(), KeySize.of(value, layout, 0).estimatedBytes());
         if (!account.tryCharge(bytes)) {
             drain.run();
             if (dividesValues
@@ -132,7 +132,7 @@ public final class MemoryGuard implements WriteAdmission {
                 words.bytes(),
                 ReplicatedCommand.of(words) == ReplicatedCommand.RESTORE
                         ? CommandSizes.ofRestore(words, context.targetFormat(), account.watched.layout, 0)
-                                .likely()
+                                .estimatedBytes()
                         : words.bytes() + (long) BYTES_PER_WORD * words.count());
         if (!account.tryCharge(bytes)) {
             drain.run();
@@ -166,14 +166,14 @@ public final class MemoryGuard implements WriteAdmission {
         boolean derives = command.span() == CrossSlotRule.COMPUTED || command.span() == CrossSlotRule.DUPLICATED;
         if (derives && !account.tryCharge(account.watched.largestDerivedBytes)) {
             drain.run();
-            long atMost = CommandSizes.maxDerivedBytes(
+            long maxBytes = CommandSizes.maxDerivedBytes(
                     command, usage(primary, database, CommandSizes.inputsOf(command, words)));
             // A range or an intersection may be tiny, so it only brings the next measurement forward.
             long required = AS_LARGE_AS_INPUTS.contains(command)
-                    ? atMost - replacedBytes(primary, database, command, words)
+                    ? maxBytes - replacedBytes(primary, database, command, words)
                     : 0;
             account.charge(Math.max(0, required));
-            account.tryCharge(atMost - required);
+            account.tryCharge(maxBytes - required);
         }
     }
 
@@ -229,9 +229,16 @@ public final class MemoryGuard implements WriteAdmission {
         private long credit = -1;
         private long expiresAtNanos;
 
+        /**
+         * The load waits for reclaimed memory this far from the reserve, where a few client buffers cannot stop it. Zero once a wait has
+         * timed out.
+         */
+        private long marginBytes;
+
         Account(TargetNode primary, Watched watched) {
             this.primary = primary;
             this.watched = watched;
+            this.marginBytes = Math.min(watched.reserveBytes, MIN_RESERVE_BYTES) / 2;
         }
 
         void rememberLength(DatabaseKey key, long length) {
@@ -256,8 +263,13 @@ public final class MemoryGuard implements WriteAdmission {
             long since = context.now();
             ServerFacts facts = LimitedNode.facts(primary);
             long roundTripNanos = context.now() - since;
-            while (headroom(facts) < bytes) {
-                if (context.now() - since > RECLAIM_NANOS || headroom(facts) < -watched.reserveBytes / 4) {
+            while (headroom(facts) < bytes + marginBytes) {
+                boolean timedOut = context.now() - since > RECLAIM_NANOS;
+                if (timedOut && headroom(facts) >= bytes) {
+                    marginBytes = 0;
+                    break;
+                }
+                if (timedOut || headroom(facts) < -watched.reserveBytes / 4) {
                     throw new TargetFullException(
                             "The load has stopped to leave the rest of the memory of " + primary.node()
                                     + " to its applications. It had " + TargetMemory.size(LimitedNode.usedBytes(facts))
@@ -271,7 +283,7 @@ public final class MemoryGuard implements WriteAdmission {
                 facts = LimitedNode.facts(primary);
             }
             long free = headroom(facts) - bytes;
-            long rehash = REHASH_BYTES_PER_KEY * LimitedNode.keyCount(facts);
+            long rehash = REHASH_BYTES_PER_KEY * facts.keyCount();
             credit = Math.max(Math.min(free, watched.reserveBytes / 4), (free - rehash) / CREDIT_DIVISOR);
             expiresAtNanos = context.now() + intervalAfter(roundTripNanos);
         }

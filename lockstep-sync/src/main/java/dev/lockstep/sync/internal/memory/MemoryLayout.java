@@ -18,6 +18,9 @@ final class MemoryLayout {
     /** Less than a pointer, because a server that is nearly full puts off growing a table. */
     private static final int TABLE_SHARE = 6;
 
+    /** Since Valkey 8.1, a bucket of 64 bytes holds at most seven entries, and a full one gets a child bucket. */
+    private static final int BUCKET_SHARE = 9;
+
     private static final int MAX_EMBEDDED_LENGTH = 44;
 
     /** How an allocator rounds. Distributions link a jemalloc with a quantum of 16 bytes, and the server's own has 8. */
@@ -47,6 +50,7 @@ final class MemoryLayout {
     private final boolean sharesFieldNames;
     private final boolean compressesLists;
     private final boolean compressesBitmaps;
+    private final int elementSlotBytes;
     private final int keyEntryBytes;
     private final long maxDoubledRequestBytes;
     private final long maxIntsetEntries;
@@ -66,6 +70,8 @@ final class MemoryLayout {
         this.sharesFieldNames = format.knows(RdbType.HASH_TEMPLATE_LISTPACK.since());
         this.compressesLists = facts.setting("list-compress-depth", 1) > 0;
         this.compressesBitmaps = format.knows(RdbType.BITMAP.since());
+        boolean hasBuckets = version.isValkey() && version.atLeast(8, 1) && facts.number("arch_bits") == Long.SIZE;
+        this.elementSlotBytes = hasBuckets ? BUCKET_SHARE : TABLE_SHARE;
         // The clusters of 7.0 and 7.2 link the keys of each slot.
         boolean linksKeys = facts.number("cluster_enabled") == 1 && version.atLeast(7, 0) && !version.atLeast(7, 4);
         this.keyEntryBytes = DICT_ENTRY + (linksKeys ? 2 * Long.BYTES : 0);
@@ -163,7 +169,7 @@ final class MemoryLayout {
         }
         long entry = hasEntries ? allocation(DICT_ENTRY) : 0;
         // Newer releases put a field and its value, or a member and its skip list node, into one allocation.
-        return TABLE_SHARE
+        return elementSlotBytes
                 - element(family, name, value)
                 + switch (family) {
                     case HASH ->

@@ -73,9 +73,9 @@ public final class MemoryNeed {
         }
         KeySize size = KeySize.of(value, table.layout, hasCommands ? table.freeMembersForSnapshot() : 0);
         if (millisLeft <= SOON_MILLIS) {
-            long likely = size.likely();
+            long estimatedBytes = size.estimatedBytes();
             size = new KeySize(RdbType.Family.OTHER, table.layout);
-            size.addUncertain(likely);
+            size.addUncertain(estimatedBytes);
         }
         size.expires = expireAt >= 0;
         long buffers = value.length() + table.layout.spareBuffer(value.length());
@@ -85,7 +85,7 @@ public final class MemoryNeed {
     }
 
     public void command(int database, CommandWords words) throws RetryLaterException, InterruptedException {
-        if (memory.limited().isEmpty()) {
+        if (!memory.isLimited()) {
             return;
         }
         if (words.is(0, "FLUSHALL") || words.is(0, "FLUSHDB")) {

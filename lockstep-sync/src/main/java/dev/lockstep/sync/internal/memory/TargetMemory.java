@@ -4,6 +4,7 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
@@ -15,15 +16,29 @@ import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.stream.Stream;
 
 /** Compares what a load takes with the {@code maxmemory} of each primary of the target. Any thread may add estimates. */
 public final class TargetMemory {
 
     private static final int MAX_ROUNDS = 16;
+
+    /** The estimate is generous, so a round counts on this share of the free memory even if none seems to be left. */
+    private static final int MIN_ROUND_PERCENT = 4;
+
+    /** What a server allocates for the load itself: the buffers of its connections, and a latency histogram for each new command. */
+    private static final long LOAD_OVERHEAD_BYTES = 1 << 20;
+
+    /** A {@link MemoryGuard} knows only its own thread's writes, so parallel loads need a margin. */
+    private static final int PARALLEL_SAFETY_FACTOR = 2;
+
+    /** MEMORY USAGE samples, so removing keys frees between these multiples of what it reports. */
+    private static final double MIN_FREED_RATIO = 2.0 / 3;
+
+    private static final double MAX_FREED_RATIO = 9.0 / 8;
 
     /** INFO reports the buffers of connections late and in part. */
     private static final long UNREPORTED_CLIENT_BYTES = 256 << 10;
@@ -38,13 +53,21 @@ public final class TargetMemory {
     record Group(Map<NodeAddress, Estimate> estimates, long sourceUsedBytes) {}
 
     /** The bytes that a primary has free once the load has removed what it replaces. */
-    private record Room(long atMost, long likely) {}
+    private record FreeMemory(long maxBytes, long estimatedBytes) {
+        FreeMemory minus(long bytes) {
+            return new FreeMemory(maxBytes - bytes, estimatedBytes - bytes);
+        }
+    }
 
     private final TargetNodes primaries;
     private final CopyContext context;
     private final boolean allowsEviction;
     private final boolean ignoresMemory;
     private final boolean keeps;
+
+    /** Whether applications may use other keys of the target during the load. */
+    private final boolean sharesTarget;
+
     private final Map<NodeAddress, LimitedNode> limited = new HashMap<>();
     private final Map<Integer, Group> groups = new ConcurrentSkipListMap<>();
     private boolean isCertain = true;
@@ -56,6 +79,7 @@ public final class TargetMemory {
         this.allowsEviction = allowsEviction;
         this.ignoresMemory = ignoresMemory;
         this.keeps = context.options().existing == Existing.KEEP;
+        this.sharesTarget = keeps || (!context.selection().isAll() && context.options().existing != Existing.WIPE);
         for (TargetNode primary : primaries.all()) {
             ServerFacts facts = LimitedNode.facts(primary);
             boolean evicts = allowsEviction && facts.mayEvict();
@@ -90,7 +114,6 @@ public final class TargetMemory {
             throws RetryLaterException, InterruptedException {
         Map<TargetNode, Long> freed = freed();
         Map<NodeAddress, MemoryGuard.Watched> watched = new HashMap<>();
-        boolean sharesTarget = keeps || (!context.selection().isAll() && context.options().existing != Existing.WIPE);
         boolean parallel = true;
         int rounds = 1;
         for (TargetNode primary : primaries.all()) {
@@ -99,41 +122,49 @@ public final class TargetMemory {
                 continue;
             }
             ServerFacts facts = LimitedNode.facts(primary);
-            List<Estimate> estimates = groups.values().stream()
-                    .map(group -> group.estimates.getOrDefault(primary.node(), Estimate.NONE))
-                    .toList();
-            Estimate need = estimates.stream().reduce(Estimate.NONE, Estimate::then);
-            long allPeaks = estimates.stream().mapToLong(Estimate::likely).sum();
-            // A flush that the operator has just made may still be freeing its memory.
-            boolean isFreeing = !sharesTarget && facts.number("lazyfree_pending_objects") > 0;
-            Room room = roomOf(
-                    facts, node.evictsExpiring() || isFreeing ? Long.MAX_VALUE : freed.getOrDefault(primary, 0L));
+            Estimate need = estimatesOf(primary).reduce(Estimate.NONE, Estimate::then);
+            long sumOfPeaks =
+                    estimatesOf(primary).mapToLong(Estimate::estimatedBytes).sum();
+            FreeMemory free = freeMemoryOf(node, facts, freed.getOrDefault(primary, 0L));
             if (sharesTarget && !node.evictsExpiring() && !ignoresMemory) {
-                long reserve = MemoryGuard.reserveOf(facts.number("maxmemory"), room.likely);
-                watched.put(primary.node(), new MemoryGuard.Watched(node.layout(), reserve, need.largestDerived()));
-                room = new Room(room.atMost - reserve, room.likely - reserve);
+                long reserve = MemoryGuard.reserveOf(facts.number("maxmemory"), free.estimatedBytes);
+                watched.put(
+                        primary.node(), new MemoryGuard.Watched(node.layout(), reserve, need.largestDerivedBytes()));
+                free = free.minus(reserve);
             }
-            parallel &= (sharesTarget ? 2 * allPeaks : allPeaks) <= room.likely;
-            if (need.least() > room.atMost && need.likelyAtEnd() <= room.likely) {
-                warn(
-                        "The data would fit as they are at the end, but were larger on the way. Load them into a larger spare server, and then load its snapshot");
-            }
+            checkFit(node, facts, need, sumOfPeaks, free);
+            parallel &= (sharesTarget ? PARALLEL_SAFETY_FACTOR : 1) * sumOfPeaks <= free.estimatedBytes;
             if (keeps) {
-                long temporary = allPeaks - need.likelyAtEnd();
-                long perRound = Math.max(room.likely - need.likelyAtEnd(), room.likely / 25);
-                int needed = (int) Math.min(MAX_ROUNDS, 1 + Math.max(0, temporary) / Math.max(1, perRound));
-                rounds = Math.max(rounds, needed > 1 && !knowsRemainingKeys ? MAX_ROUNDS : needed);
-                judge(facts, need.leastAtEnd(), allPeaks, room); // linked keys may all fall into one round
-
-            } else {
-                judge(
-                        facts,
-                        need.least(),
-                        Math.max(need.likely(), node.evictsExpiring() ? 0 : sourceUsedPerPrimary()),
-                        room);
+                rounds = Math.max(rounds, roundsFor(need, sumOfPeaks, free));
             }
         }
-        return new MemoryPlan(rounds, parallel, isCertain, dividesValues, watched);
+        return new MemoryPlan(
+                rounds > 1 && !knowsRemainingKeys ? MAX_ROUNDS : rounds, parallel, isCertain, dividesValues, watched);
+    }
+
+    private Stream<Estimate> estimatesOf(TargetNode primary) {
+        return groups.values().stream().map(group -> group.estimates.getOrDefault(primary.node(), Estimate.NONE));
+    }
+
+    private static int roundsFor(Estimate need, long sumOfPeaks, FreeMemory free) {
+        long temporaryBytes = Math.max(0, sumOfPeaks - need.estimatedFinalBytes());
+        long spareBytes = Math.max(
+                free.estimatedBytes - need.estimatedFinalBytes(), free.estimatedBytes * MIN_ROUND_PERCENT / 100);
+        long bytesPerRound = spareBytes - Math.min(LOAD_OVERHEAD_BYTES, spareBytes / 2);
+        return (int) Math.min(MAX_ROUNDS, 1 + temporaryBytes / Math.max(1, bytesPerRound));
+    }
+
+    private void checkFit(LimitedNode node, ServerFacts facts, Estimate need, long sumOfPeaks, FreeMemory free) {
+        if (need.minBytes() > free.maxBytes && need.estimatedFinalBytes() <= free.estimatedBytes) {
+            warn(
+                    "The data would fit as they are at the end, but were larger on the way. Load them into a larger spare server, and then load its snapshot");
+        }
+        if (keeps) {
+            warnOrRefuse(facts, need.minFinalBytes(), sumOfPeaks, free); // linked keys may all fall into one round
+        } else {
+            long sourceBytes = node.evictsExpiring() ? 0 : sourceUsedPerPrimary();
+            warnOrRefuse(facts, need.minBytes(), Math.max(need.estimatedBytes(), sourceBytes), free);
+        }
     }
 
     /** It includes what no estimate knows, such as the data of modules. */
@@ -144,30 +175,30 @@ public final class TargetMemory {
                 : 0;
     }
 
-    private static Room roomOf(ServerFacts facts, long freedBytes) {
+    private FreeMemory freeMemoryOf(LimitedNode node, ServerFacts facts, long freedBytes) {
         long max = facts.number("maxmemory");
         long clients = facts.number("mem_clients_normal");
         long used = LimitedNode.usedBytes(facts) - clients;
-        long freed = Math.min(used, freedBytes);
+        // A flush that the operator has just made may still be freeing its memory.
+        boolean isFreeing = !sharesTarget && facts.number("lazyfree_pending_objects") > 0;
+        long freed = node.evictsExpiring() || isFreeing ? used : Math.min(used, freedBytes);
         long backlog = Math.min(facts.number("mem_replication_backlog"), facts.number("repl_backlog_size"));
         long empty = facts.number("used_memory_startup") + backlog;
-        // MEMORY USAGE is an estimate.
-        return new Room(
-                max - Math.max(empty, used - freed - freed / 8 - UNREPORTED_CLIENT_BYTES),
-                max
-                        - Math.max(
-                                Math.min(used, empty + RETAINED_BYTES), used - freed + (freed == used ? 0 : freed / 3))
-                        - clients);
+        long minUsed = Math.max(empty, used - (long) (freed * MAX_FREED_RATIO) - UNREPORTED_CLIENT_BYTES);
+        long remaining = freed == used ? 0 : used - (long) (freed * MIN_FREED_RATIO);
+        long estimatedUsed = Math.max(Math.min(used, empty + RETAINED_BYTES), remaining) + clients;
+        return new FreeMemory(max - minUsed, max - estimatedUsed);
     }
 
-    private void judge(ServerFacts facts, long least, long likely, Room room) {
-        if (likely <= Math.max(0, room.likely)) {
+    private void warnOrRefuse(ServerFacts facts, long minBytes, long estimatedBytes, FreeMemory free) {
+        if (estimatedBytes <= Math.max(0, free.estimatedBytes)) {
             return;
         }
         // A server without used_memory_startup is another product, and may keep its data in any way.
-        boolean cannotFit = least > room.atMost && facts.number("used_memory_startup") > 0;
-        String text = "The load " + (cannotFit ? "needs at least " + size(least) : "may need " + size(likely))
-                + " of memory, and " + facts.address() + " has room for " + size(room.likely) + " (maxmemory "
+        boolean cannotFit = minBytes > free.maxBytes && facts.number("used_memory_startup") > 0;
+        String text = "The load "
+                + (cannotFit ? "needs at least " + size(minBytes) : "may need " + size(estimatedBytes))
+                + " of memory, and " + facts.address() + " has room for " + size(free.estimatedBytes) + " (maxmemory "
                 + size(facts.number("maxmemory")) + "). " + advice(facts.mayEvict() && !allowsEviction);
         if (cannotFit && !ignoresMemory) {
             throw new OperatorNeededException(text + ". --ignore-target-memory tries it all the same");
@@ -191,7 +222,7 @@ public final class TargetMemory {
         boolean replaces = context.options().existing == Existing.REPLACE;
         if (context.options().existing == Existing.WIPE
                 || (replaces && context.selection().isAll())) {
-            long bytes = limited.isEmpty() || hasOnlyTheLease() ? 0 : Long.MAX_VALUE;
+            long bytes = limited.isEmpty() || primaries.keyCount() <= OwnKeys.LEASE_KEY_COUNT ? 0 : Long.MAX_VALUE;
             primaries.all().forEach(primary -> freed.put(primary, bytes));
         } else if (replaces && !limited.isEmpty()) {
             KeyWalk.of(primaries, SlotSets.all(), context.selection(), (primary, database, keys) -> {
@@ -210,10 +241,6 @@ public final class TargetMemory {
                     .run();
         }
         return freed;
-    }
-
-    private boolean hasOnlyTheLease() throws RetryLaterException, InterruptedException {
-        return primaries.facts().stream().mapToLong(LimitedNode::keyCount).sum() <= 2;
     }
 
     static CommandWords usageOf(byte[] key) {

@@ -223,6 +223,11 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         return facts;
     }
 
+    /** How many keys the target has in all its databases. */
+    public long keyCount() throws RetryLaterException, InterruptedException {
+        return facts().stream().mapToLong(ServerFacts::keyCount).sum();
+    }
+
     /** The connection for the copy's records: to the owner of slot 0, always in database 0. */
     public ServerConnection records() {
         return records.connection();

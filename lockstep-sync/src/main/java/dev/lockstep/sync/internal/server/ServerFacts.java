@@ -101,6 +101,11 @@ public record ServerFacts(
         return keys;
     }
 
+    /** How many keys all its databases have. */
+    public long keyCount() {
+        return Keyspace.keysIn(Keyspace.of(info));
+    }
+
     /** Its product and version. */
     public ServerVersion version() {
         return ServerVersion.of(info);

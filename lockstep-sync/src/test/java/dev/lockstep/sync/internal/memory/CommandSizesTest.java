@@ -52,7 +52,7 @@ class CommandSizesTest {
                 "HSET k# f $ seen 1,HSET k# seen 2"
             })
     void whatStaysIsCounted(String lines) throws Exception {
-        assertThat(estimate(1 << 24, 1_000, lines.split(",", -1)).least()).isBetween(1_000_000L, 1_100_000L);
+        assertThat(estimate(1 << 24, 1_000, lines.split(",", -1)).minBytes()).isBetween(1_000_000L, 1_100_000L);
     }
 
     @ParameterizedTest
@@ -72,14 +72,14 @@ class CommandSizesTest {
     void whatIsRemovedOrOverwrittenIsNot(String lines) throws Exception {
         Estimate estimate = estimate(1 << 24, 1_000, lines.split(",", -1));
 
-        assertThat(estimate.least()).isLessThan(3_000);
-        assertThat(estimate.likely()).isLessThan(20_000);
+        assertThat(estimate.minBytes()).isLessThan(3_000);
+        assertThat(estimate.estimatedBytes()).isLessThan(20_000);
     }
 
     @ParameterizedTest
     @ValueSource(longs = {1 << 24, 0})
     void aFieldThatShrinksDoesNotCountWithItsFormerSize(long heapBytes) throws Exception {
-        assertThat(estimate(heapBytes, 1_000, "HSET k# f $", "HSET k# f 1").least())
+        assertThat(estimate(heapBytes, 1_000, "HSET k# f $", "HSET k# f 1").minBytes())
                 .isLessThan(100_000);
     }
 
@@ -94,8 +94,8 @@ class CommandSizesTest {
     void whatMayStayCountsOnlyForTheWarning(String lines) throws Exception {
         Estimate estimate = estimate(1 << 24, 1_000, lines.split(",", -1));
 
-        assertThat(estimate.least()).isLessThan(3_000);
-        assertThat(estimate.likely()).isGreaterThan(1_000_000);
+        assertThat(estimate.minBytes()).isLessThan(3_000);
+        assertThat(estimate.estimatedBytes()).isGreaterThan(1_000_000);
     }
 
     @Test
@@ -104,8 +104,8 @@ class CommandSizesTest {
         Estimate exact = estimate(1 << 30, 100_000, lines);
         Estimate sampled = estimate(1 << 23, 100_000, lines);
 
-        assertThat(sampled.least()).isBetween(exact.least() * 9 / 10, exact.least() - 1);
-        assertThat(sampled.likely()).isBetween(exact.likely(), exact.likely() * 11 / 10);
+        assertThat(sampled.minBytes()).isBetween(exact.minBytes() * 9 / 10, exact.minBytes() - 1);
+        assertThat(sampled.estimatedBytes()).isBetween(exact.estimatedBytes(), exact.estimatedBytes() * 11 / 10);
     }
 
     @Test
