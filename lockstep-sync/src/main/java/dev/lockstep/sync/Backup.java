@@ -191,7 +191,7 @@ public final class Backup {
     private void connected(Task task) throws InterruptedException {
         try (NetworkThreads threads = NetworkThreads.start();
                 ServerAccess access = ServerAccess.open(source, threads, "lockstep-moments");
-                BackupSource servers = new BackupSource(access, options)) {
+                BackupSource servers = new BackupSource(access, options, System::nanoTime)) {
             task.run(servers);
         } catch (OperatorNeededException e) {
             throw SyncException.atStart(e);

@@ -115,12 +115,9 @@ public final class Retention {
         List<Instant> times = timeline.candidatesWith(moment).stream()
                 .map(one -> one.last().time())
                 .toList();
-        return times.size() > 1
-                        && Duration.between(times.get(0), times.get(times.size() - 1))
-                                        .toHours()
-                                == 0
-                ? Precision.MINUTES
-                : Precision.HOURS;
+        boolean isWithinAnHour =
+                times.size() > 1 && times.get(0).plus(Duration.ofHours(1)).isAfter(times.get(times.size() - 1));
+        return isWithinAnHour ? Precision.MINUTES : Precision.HOURS;
     }
 
     private static boolean mayBePinned(MomentFile file) {

@@ -20,6 +20,7 @@ import java.time.Clock;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 
 /** The deployment of which a backup is made. Thread-safe. */
@@ -31,11 +32,13 @@ public final class BackupSource implements AutoCloseable {
     private final ServerAccess streams;
 
     private final BackupOptions options;
+    private final LongSupplier nanoClock;
 
-    public BackupSource(ServerAccess source, BackupOptions options) {
+    public BackupSource(ServerAccess source, BackupOptions options, LongSupplier nanoClock) {
         this.source = source;
         this.streams = source.withOwnLoops("lockstep-source");
         this.options = options;
+        this.nanoClock = nanoClock;
     }
 
     List<Shard> shards() {
@@ -52,8 +55,8 @@ public final class BackupSource implements AutoCloseable {
         return new MomentSource(source, clock);
     }
 
-    StalenessReport staleness(Path folder, Clock clock) {
-        return new StalenessReport(source, folder, options.listener, clock);
+    StalenessReport staleness(Path folder) {
+        return new StalenessReport(source, folder, options.listener, nanoClock);
     }
 
     PsyncSources streams(Clock clock) {

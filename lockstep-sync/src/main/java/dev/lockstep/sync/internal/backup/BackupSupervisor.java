@@ -71,7 +71,7 @@ public final class BackupSupervisor {
                                         + ", which is in the future. Check the clock. The latest moment is the one that was taken last"));
         Thread moments = new Thread(this::takeMoments, "lockstep-moments");
         Thread tidy = new Thread(this::keepTidying, "lockstep-tidy");
-        try (StalenessReport staleness = source.staleness(archive.folder(), clock)) {
+        try (StalenessReport staleness = source.staleness(archive.folder())) {
             moments.start();
             for (long since = clock.millis(); !(supervise(staleness) && once); since = clock.millis()) {
                 // Tidying must know the runs to spare, and must not upload an index that is being replaced.

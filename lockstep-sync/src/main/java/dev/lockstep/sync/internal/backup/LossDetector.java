@@ -131,9 +131,7 @@ final class LossDetector {
             }
         } else if (2 * keys < peakKeys && (peakKeys > RecordedIncident.FEW_KEYS || (hasNewHistory && keys == 0))) {
             pending = new Pending(index, index, isRestart);
-            return;
-        }
-        if (loss == null) {
+        } else {
             emptiedShard.ifPresent(what -> listener.accept(
                     new Loss(moment.time(), what, false, keys, Map.of(LossCandidate.LAST, counts.get(index - 1)))));
         }

@@ -6,9 +6,8 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.source.AbandonmentWatcher;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Clock;
 import java.time.Instant;
-import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,9 +27,9 @@ final class StalenessReport implements AutoCloseable {
     /** Since when the source has been seen to be current; null while it is not. */
     private @Nullable Instant currentSince = Instant.MIN;
 
-    StalenessReport(ServerAccess source, Path folder, BackupListener listener, Clock clock) {
-        this.abandonment =
-                AbandonmentWatcher.start(source, "backup", () -> TimeUnit.MILLISECONDS.toNanos(clock.millis()));
+    /** @param clock monotonic nanoseconds */
+    StalenessReport(ServerAccess source, Path folder, BackupListener listener, LongSupplier clock) {
+        this.abandonment = AbandonmentWatcher.start(source, "backup", clock);
         this.copies = new StoppedCopyDetector(source, listener::event);
         this.folder = folder;
         this.listener = listener;

@@ -3,10 +3,10 @@ package dev.lockstep.sync.internal.copy;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.source.AddressMoveDetector;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
-import dev.lockstep.topology.internal.InfoText;
 
 /** Calls a cut-over off if a service has moved its address to a new primary, and has left the connections to the former one open. */
 final class MovedAddress {
@@ -20,8 +20,9 @@ final class MovedAddress {
             return;
         }
         try (ServerConnection fresh = side.probe(used.address())) {
-            InfoText info = fresh.ask("INFO").info();
-            if ("master".equals(info.field("role")) && !used.runId().equals(info.field("run_id"))) {
+            if (AddressMoveDetector.otherServer(fresh, used.runId())
+                    .filter(info -> "master".equals(info.field("role")))
+                    .isPresent()) {
                 throw new SyncException(
                         used.address() + " of the " + name + " leads to another primary than the one that"
                                 + " the copy uses. Do not switch the application. Restart sync, so that it follows the address,"

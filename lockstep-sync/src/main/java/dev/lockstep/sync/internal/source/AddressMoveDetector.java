@@ -1,9 +1,12 @@
 package dev.lockstep.sync.internal.source;
 
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.source.AbandonmentPolicy.Activity;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Node;
+import dev.lockstep.topology.internal.InfoText;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -11,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * Detects that new connections to the followed address reach another primary, which gets writes, while the open ones stay with the
  * former. One thread polls, and any may read the verdict.
  */
-final class AddressMoveDetector {
+public final class AddressMoveDetector {
 
     private static final long INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(5);
 
@@ -36,7 +39,7 @@ final class AddressMoveDetector {
 
     void pollIfDue(Node followed, long now) throws InterruptedException {
         String runId = followed.runId();
-        if (runId == null || !followed.reachable() || Math.abs(now - polledAt) < INTERVAL_NANOS) {
+        if (runId == null || !followed.reachable() || now - polledAt < INTERVAL_NANOS) {
             return;
         }
         polledAt = now;
@@ -46,9 +49,10 @@ final class AddressMoveDetector {
         }
         Activity activity = Activity.UNREACHABLE;
         try (connections) {
-            String reached =
-                    connections.of(followed).ask("INFO", "server").info().field("run_id");
-            if (reached == null || reached.equals(runId) || returns >= MAX_RETURNS) {
+            String reached = otherServer(connections.of(followed), runId)
+                    .map(info -> info.field("run_id"))
+                    .orElse(null);
+            if (reached == null || returns >= MAX_RETURNS) {
                 returns += otherRunId == null ? 0 : 1;
                 reset(runId);
             } else if (!reached.equals(otherRunId)) {
@@ -62,6 +66,12 @@ final class AddressMoveDetector {
         }
         policy.update(activity, Activity.UNREACHABLE, now);
         abandonedRunId = policy.isAbandoned() ? runId : null;
+    }
+
+    /** The INFO of the server that a new connection has reached; empty if that is the process with this run ID. */
+    public static Optional<InfoText> otherServer(ServerConnection fresh, String runId)
+            throws RetryLaterException, InterruptedException {
+        return Optional.of(fresh.ask("INFO").info()).filter(info -> !runId.equals(info.field("run_id")));
     }
 
     private void reset(String runId) {

@@ -13,14 +13,15 @@ import dev.lockstep.sync.Member;
 import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncSettings;
 import dev.lockstep.sync.Way;
+import dev.lockstep.sync.internal.copy.RunningCopy;
 import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.outlet.CopyOptions;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -31,6 +32,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** The source of a backup is the target of a copy. The test supplies the time. */
@@ -53,7 +55,7 @@ class StalenessReportIT implements BackupListener {
     @BeforeEach
     void connect() throws IOException {
         access = ServerAccess.open(DocumentedUsers.create(target, "copier"), threads, "test");
-        report = new StalenessReport(access, folder, this, Clock.systemUTC());
+        report = new StalenessReport(access, folder, this, System::nanoTime);
     }
 
     @AfterEach
@@ -117,7 +119,7 @@ class StalenessReportIT implements BackupListener {
             assertThat(reasonAfter(21)).contains("its sync has stopped", "Start it again", "lockstep:ck:");
 
             report.close();
-            report = new StalenessReport(access, folder, this, Clock.systemUTC());
+            report = new StalenessReport(access, folder, this, System::nanoTime);
             assertThat(reasonAfter(2)).as("after a restart of the backup").isNotEmpty();
             assertThat(reasonAfter(100)).isNotEmpty();
 
@@ -184,5 +186,42 @@ class StalenessReportIT implements BackupListener {
         assertThat(reasonAfter(60)).contains("has stopped");
         target.primary().command("ACL", "SETUSER", "copier", "+hgetall");
         assertThat(reasonAfter(60)).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"9, false", "10, true"})
+    void aCopyThatIsClosedLongAfterItHasCaughtUpIsAStoppedStandby(int minutes, boolean isStale) throws Exception {
+        // Only this thread's clock jumps, so that no timeout of the copy ends.
+        ThreadLocal<Duration> skipped = ThreadLocal.withInitial(() -> Duration.ZERO);
+        try (LocalDeployment source = LocalRedis.standalone()
+                        .config("rename-command", "PSYNC \"\"")
+                        .start();
+                RunningCopy copy = RunningCopy.start(
+                        Deployment.parse(source.uri() + SLOW),
+                        Deployment.parse(target.uri() + SLOW),
+                        new CopyOptions(),
+                        () -> System.nanoTime() + skipped.get().toNanos(),
+                        System::currentTimeMillis)) {
+            assertThat(copy.awaitInStep(BOUND)).isTrue();
+            skipped.set(Duration.ofMinutes(minutes));
+            copy.finish();
+        }
+        assertThat(reasonAfter(30).contains("has stopped")).isEqualTo(isStale);
+    }
+
+    @Test
+    void theStoredRecordsOfAKilledCopyAreRead() throws Exception {
+        restoreHash("lockstep:ck:{1bz}:lanes", "lanes.txt");
+        assertThat(reasonAfter(30)).as("as an earlier release has left them").isEmpty();
+
+        restoreHash("lockstep:ck:{1bz}", "slot.txt");
+        assertThat(reasonAfter(30)).contains("its sync has stopped");
+    }
+
+    private void restoreHash(String key, String file) throws IOException {
+        List<String> lines = Files.readAllLines(Path.of("src/test/resources/stored/fc2eb8cb", file));
+        for (int i = 0; i < lines.size(); i += 2) {
+            target.primary().command("HSET", key, lines.get(i), lines.get(i + 1));
+        }
     }
 }
