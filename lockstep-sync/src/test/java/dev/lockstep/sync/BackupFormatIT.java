@@ -69,7 +69,7 @@ class BackupFormatIT {
     }
 
     @ParameterizedTest(name = "{1}")
-    @CsvSource({"df8f11e3, packed format 1", "9335e109, format 2"})
+    @CsvSource({"df8f11e3, packed format 1", "9335e109, format 2", "fc2eb8cb, extended format 2"})
     void thatOfALaterReleaseIsRestored(String release, String format) throws InterruptedException {
         Path stored = Path.of("src/test/resources/stored", release, "backup");
         assertThat(FileCheck.of(stored, LoadListener.NONE).verdict()).isEqualTo(FileCheck.Verdict.SOUND);
@@ -103,7 +103,7 @@ class BackupFormatIT {
 
     @Tag("long")
     @ParameterizedTest
-    @ValueSource(strings = {"df8f11e3", "9335e109"})
+    @ValueSource(strings = {"df8f11e3", "9335e109", "fc2eb8cb"})
     void thatOfALaterReleaseIsContinued(String release, @TempDir Path copy) throws Exception {
         MadeBackup.copy(Path.of("src/test/resources/stored", release, "backup"), copy);
         try (MadeBackup made = new MadeBackup(copy, Restore.latest(copy).time().plusSeconds(100))) {
@@ -118,6 +118,17 @@ class BackupFormatIT {
             assertThat(target.primary().command("LRANGE", "list", "0", "-1"))
                     .isEqualTo(List.of("in the snapshot", "before the moment", "after it", "continued"));
         }
+    }
+
+    @Test
+    void theCandidatesOfALossAndTheStaleNoteAreRead() {
+        Path stored = Path.of("src/test/resources/stored/fc2eb8cb/backup");
+
+        assertThat(BackupListing.of(stored).incidents())
+                .allMatch(BackupListing.Incident::pinned)
+                .extracting(incident -> incident.candidate() + " " + incident.keys())
+                .containsExactly("EARLIEST 307", "LAST 267");
+        assertThat(BackupState.staleReason(stored).orElseThrow()).contains("its sync has stopped");
     }
 
     @Test

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -102,6 +103,17 @@ class HistoryTest {
         assertThat(Watching.codes(stored.alarmed()))
                 .contains("data-lost", "replica-down")
                 .doesNotContain("no-fence");
+    }
+
+    @Test
+    void theStoredSeedsAreRead() throws IOException {
+        Path sample = Path.of("src/test/resources/dev/lockstep/watch/history-format-1-with-seeds.json");
+
+        assertThat(opened(Files.readString(sample)).seeds())
+                .isEqualTo(new FallbackSeeds.Saved(
+                        "[127.0.0.1:6493]",
+                        List.of(),
+                        Map.of("127.0.0.1:6493", "b4e65359b8f98f44886864dfd45fdb3e22d3e814")));
     }
 
     @Test

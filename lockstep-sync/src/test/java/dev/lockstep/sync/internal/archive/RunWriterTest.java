@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -41,6 +42,19 @@ class RunWriterTest {
                     Files.write(file.onDisk(), intact);
                 }
             }
+        }
+    }
+
+    @Test
+    void theStoredChecksumsMatch(@TempDir Path folder) throws Exception {
+        MadeBackup.copy(Path.of("src/test/resources/stored/fc2eb8cb/backup"), folder);
+        RunIndex index = BackupFolder.open(folder).runs().get(0).index();
+        assertThat(index.crcBySha256()).hasSameSizeAs(index.files());
+
+        try (MadeBackup made = new MadeBackup(folder, index.begun().plusSeconds(100));
+                RunWriter writer =
+                        RunWriter.resume(BackupFolder.open(folder).latestRuns().get(0), made.archive.session())) {
+            assertThat(writer.findDamagedFile()).isEmpty();
         }
     }
 }
