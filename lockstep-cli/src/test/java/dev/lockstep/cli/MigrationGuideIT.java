@@ -133,7 +133,7 @@ class MigrationGuideIT {
     }
 
     @ParameterizedTest
-    @EnumSource
+    @EnumSource(names = {"AZURE", "OWN_CLUSTER"})
     void theStepsMoveAnApplicationThatWrites(Service service) throws Exception {
         String ofService = commandsUnder(service.heading).get(0);
         String spoolOption = commandsUnder("Migrate step by step").get(1).replaceFirst(".* --spool", " --spool");
@@ -155,6 +155,15 @@ class MigrationGuideIT {
             boolean asks = service.refused.contains("CLIENT PAUSE");
             migrate(old, from, fresh, ofService + spoolOption, service.way, asks, direct ? old.uri() : from);
         }
+    }
+
+    @Tag("full")
+    @ParameterizedTest
+    @EnumSource(
+            mode = EnumSource.Mode.EXCLUDE,
+            names = {"AZURE", "OWN_CLUSTER"})
+    void serviceVariants(Service service) throws Exception {
+        theStepsMoveAnApplicationThatWrites(service);
     }
 
     /** Runs the page's steps with {@code copyCommand} as the second, and then the way back to {@code backTo}. */

@@ -195,6 +195,7 @@ class SwitchoverCampaignIT {
 
     /** As in every compose file. A switchover has replicas follow an address, so they are told the name again. */
     @Test
+    @Tag("full")
     void ofAGroupWhoseReplicasFollowAHostName() throws Exception {
         try (LocalDeployment redis = group().start()) {
             redis.sentinels()
@@ -221,6 +222,7 @@ class SwitchoverCampaignIT {
     }
 
     @Test
+    @Tag("full")
     void ofAClusterWhoseDefaultUserIsOff() throws Exception {
         try (LocalDeployment redis = LocalRedis.cluster()
                 .user("app", "s3cret")

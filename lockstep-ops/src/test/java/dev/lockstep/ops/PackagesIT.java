@@ -33,7 +33,7 @@ class PackagesIT {
     Path folder;
 
     @ParameterizedTest
-    @EnumSource
+    @EnumSource(names = {"TAR"})
     void theCommandsWorkOnServersThatThePackageDidNotBring(Kind kind) throws Exception {
         Installation installed = new Installation(kind, folder.resolve("the scripts must quote"));
         try (LocalDeployment group = LocalRedis.sentinel().start();
@@ -54,8 +54,17 @@ class PackagesIT {
         }
     }
 
+    @Tag("full")
     @ParameterizedTest
-    @EnumSource
+    @EnumSource(
+            mode = EnumSource.Mode.EXCLUDE,
+            names = {"TAR"})
+    void commandVariants(Kind kind) throws Exception {
+        theCommandsWorkOnServersThatThePackageDidNotBring(kind);
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"DEB"})
     void installingMakesAClassArchiveThatTheCommandUsesAndDoesNotNeed(Kind kind) throws Exception {
         Installation installed = new Installation(kind, folder);
         installed.install(); // as an upgrade does
@@ -66,6 +75,15 @@ class PackagesIT {
         assertThat(installed.succeeds(line))
                 .contains("lockstep " + System.getProperty("lockstep.version"))
                 .doesNotContain("shared objects file");
+    }
+
+    @Tag("full")
+    @ParameterizedTest
+    @EnumSource(
+            mode = EnumSource.Mode.EXCLUDE,
+            names = {"DEB"})
+    void classArchiveVariants(Kind kind) throws Exception {
+        installingMakesAClassArchiveThatTheCommandUsesAndDoesNotNeed(kind);
     }
 
     @Test

@@ -108,7 +108,7 @@ class AbandonedSourceIT {
     }
 
     @ParameterizedTest
-    @EnumSource(names = {"PSYNC", "KEY_BY_KEY"})
+    @EnumSource(names = {"PSYNC"})
     void aRestartReturnsToTheUriWithoutTheOtherServersFlush(Way way) throws Exception {
         SyncSettings settings = settings(way);
         try (Sync sync = Copies.inStep(settings, BOUND)) {
@@ -131,8 +131,15 @@ class AbandonedSourceIT {
         }
     }
 
+    @Tag("full")
     @ParameterizedTest
-    @EnumSource(names = {"PSYNC", "KEY_BY_KEY"})
+    @EnumSource(names = {"KEY_BY_KEY"})
+    void restartVariants(Way way) throws Exception {
+        aRestartReturnsToTheUriWithoutTheOtherServersFlush(way);
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"PSYNC"})
     void anAddressMovesAwayFromItsOpenConnectionsAndBack(Way way) throws Exception {
         promoted.command("REPLICAOF", "NO", "ONE");
         promoted.command("SET", "order:1", "1");
@@ -155,6 +162,13 @@ class AbandonedSourceIT {
             Copies.awaitInStep(sync, BOUND);
             assertThat(Copies.count(target, "order:")).isZero();
         }
+    }
+
+    @Tag("full")
+    @ParameterizedTest
+    @EnumSource(names = {"KEY_BY_KEY"})
+    void addressMoveVariants(Way way) throws Exception {
+        anAddressMovesAwayFromItsOpenConnectionsAndBack(way);
     }
 
     @Test

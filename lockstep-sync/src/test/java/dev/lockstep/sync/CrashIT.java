@@ -48,7 +48,7 @@ class CrashIT {
     }
 
     @Test
-    @Tag("long")
+    @Tag("full")
     void norIfTheTargetIsACluster() throws IOException, InterruptedException {
         copyThatIsKilled(3);
     }

@@ -91,7 +91,7 @@ class CutOverIT {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"standalone", "sentinel", "cluster"})
+    @ValueSource(strings = {"cluster"})
     void nothingThatWasAcknowledgedIsMissingInTheTarget(String kind) throws InterruptedException {
         try (LocalDeployment source = source(kind);
                 LocalDeployment target =
@@ -135,6 +135,13 @@ class CutOverIT {
             Awaitility.await().atMost(BOUND).until(() -> load.acknowledged[0].get() > acknowledged[0] + 5);
             assertThat(contents(target)).isEqualTo(there);
         }
+    }
+
+    @Tag("full")
+    @ParameterizedTest
+    @ValueSource(strings = {"standalone", "sentinel"})
+    void topologyVariants(String kind) throws InterruptedException {
+        nothingThatWasAcknowledgedIsMissingInTheTarget(kind);
     }
 
     @Test

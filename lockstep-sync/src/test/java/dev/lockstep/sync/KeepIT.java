@@ -88,7 +88,7 @@ class KeepIT {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {1, 2, 3})
+    @ValueSource(ints = {1})
     void afterAnyWritesEachKeyIsTheTargetsOrElseTheSources(int seed) throws Exception {
         Random random = new Random(seed);
         try (LocalDeployment source = LocalRedis.standalone()
@@ -132,6 +132,13 @@ class KeepIT {
                 assertThat(onBothSides).isSubsetOf(named);
             }
         }
+    }
+
+    @Tag("full")
+    @ParameterizedTest
+    @ValueSource(ints = {2, 3})
+    void seedVariants(int seed) throws Exception {
+        afterAnyWritesEachKeyIsTheTargetsOrElseTheSources(seed);
     }
 
     @Test

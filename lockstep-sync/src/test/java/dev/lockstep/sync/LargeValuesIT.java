@@ -161,12 +161,7 @@ class LargeValuesIT {
 
     @ParameterizedTest
     @Tag("long")
-    @CsvSource({
-        "client-query-buffer-limit, false",
-        "client-query-buffer-limit, true",
-        "proto-max-bulk-len, false",
-        "proto-max-bulk-len, true"
-    })
+    @CsvSource({"client-query-buffer-limit, false", "proto-max-bulk-len, true"})
     void aValueBeyondAHiddenLimitEndsTheCopyByName(String setting, boolean live) throws InterruptedException {
         try (LocalDeployment source = plain();
                 LocalDeployment target =
@@ -184,6 +179,13 @@ class LargeValuesIT {
                                 .hasMessageContainingAll("key 'large'", setting));
             }
         }
+    }
+
+    @Tag("full")
+    @ParameterizedTest
+    @CsvSource({"client-query-buffer-limit, true", "proto-max-bulk-len, false"})
+    void hiddenLimitVariants(String setting, boolean live) throws InterruptedException {
+        aValueBeyondAHiddenLimitEndsTheCopyByName(setting, live);
     }
 
     @Test

@@ -162,7 +162,7 @@ class LoadMemoryIT {
     }
 
     @ParameterizedTest
-    @CsvSource({"50, noeviction", "90, noeviction", "50, allkeys-lru", "90, allkeys-lru"})
+    @CsvSource({"90, noeviction"})
     void keepReplaysOnlyTheMissingKeys(int percent, String policy) throws Throwable {
         Load load = loadOf(
                 Existing.KEEP,
@@ -183,11 +183,16 @@ class LoadMemoryIT {
         assertThat(server.calls("set")).isLessThan(20);
     }
 
+    @Tag("full")
+    @ParameterizedTest
+    @CsvSource({"50, noeviction", "50, allkeys-lru", "90, allkeys-lru"})
+    void keepVariants(int percent, String policy) throws Throwable {
+        keepReplaysOnlyTheMissingKeys(percent, policy);
+    }
+
     @ParameterizedTest
     @CsvSource({
-        "noeviction, false, 80000, INCR c:#",
         "allkeys-lru, false, 45000, SET new:# v#; RENAME new:# s:#; PEXPIREAT s:# " + LATER,
-        "allkeys-lru, true, 80000, SET k:# v#",
         "noeviction, true, 60000, ZADD board # player:#"
     })
     void whatFilledNineTenthsFitsAgainAfterAFlush(String policy, boolean asSnapshot, int times, String lines)
@@ -202,6 +207,13 @@ class LoadMemoryIT {
         besideAWriter(load::run);
 
         assertThat(server.command("DBSIZE")).isEqualTo(keys);
+    }
+
+    @Tag("full")
+    @ParameterizedTest
+    @CsvSource({"noeviction, false, 80000, INCR c:#", "allkeys-lru, true, 80000, SET k:# v#"})
+    void refillVariants(String policy, boolean asSnapshot, int times, String lines) throws Throwable {
+        whatFilledNineTenthsFitsAgainAfterAFlush(policy, asSnapshot, times, lines);
     }
 
     /** The check cannot know the size of a union. */

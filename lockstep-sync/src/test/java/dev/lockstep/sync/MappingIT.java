@@ -77,12 +77,7 @@ class MappingIT {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "standalone, cluster, +psync",
-        "cluster, cluster, +psync",
-        "cluster, standalone, +psync",
-        "cluster, cluster, -psync"
-    })
+    @CsvSource({"cluster, cluster, +psync", "cluster, cluster, -psync"})
     void aPrefixIsReplacedInTheSnapshotAndInTheStream(String from, String to, String right)
             throws InterruptedException {
         try (LocalDeployment source = start(from);
@@ -116,6 +111,13 @@ class MappingIT {
             awaitEqual(source, 1, rename, target);
             assertThat(Copies.fullCopies(source.primaries())).doesNotContain("sync_full:2");
         }
+    }
+
+    @Tag("full")
+    @ParameterizedTest
+    @CsvSource({"standalone, cluster, +psync", "cluster, standalone, +psync"})
+    void prefixVariants(String from, String to, String right) throws InterruptedException {
+        aPrefixIsReplacedInTheSnapshotAndInTheStream(from, to, right);
     }
 
     @Test

@@ -108,7 +108,7 @@ class SeveralSourcesIT {
     }
 
     @ParameterizedTest
-    @CsvSource({"standalone, +psync", "cluster, +psync", "standalone, -psync"})
+    @CsvSource({"cluster, +psync", "standalone, -psync"})
     void eachCopyTouchesOnlyItsOwnKeysUpToItsCutOver(String kind, String right) throws InterruptedException {
         try (LocalDeployment target = start(kind)) {
             one.primary().command("ACL", "SETUSER", "default", right);
@@ -157,6 +157,13 @@ class SeveralSourcesIT {
             assertThat(Copies.fullCopies(two.primaries())).isEqualTo("sync_full:1");
             assertThat(Copies.count(target, OwnKeys.PREFIX)).isZero();
         }
+    }
+
+    @Tag("full")
+    @ParameterizedTest
+    @CsvSource({"standalone, +psync"})
+    void targetVariants(String kind, String right) throws InterruptedException {
+        eachCopyTouchesOnlyItsOwnKeysUpToItsCutOver(kind, right);
     }
 
     @Test

@@ -85,7 +85,7 @@ class ShortCutOverIT {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"standalone", "cluster"})
+    @ValueSource(strings = {"cluster"})
     void thePauseReadsOnlyTheKeysThatChangedLast(String kind) throws InterruptedException {
         try (LocalDeployment source = start(kind);
                 LocalDeployment target = start(kind)) {
@@ -119,6 +119,13 @@ class ShortCutOverIT {
                 load.join();
             }
         }
+    }
+
+    @Tag("full")
+    @ParameterizedTest
+    @ValueSource(strings = {"standalone"})
+    void pauseVariants(String kind) throws InterruptedException {
+        thePauseReadsOnlyTheKeysThatChangedLast(kind);
     }
 
     @ParameterizedTest
@@ -291,7 +298,7 @@ class ShortCutOverIT {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"standalone", "cluster"})
+    @ValueSource(strings = {"cluster"})
     void aCopyKeyByKeyIsCutOverToo(String kind) throws InterruptedException {
         try (LocalDeployment source = start(kind);
                 LocalDeployment target = start("standalone");
@@ -308,6 +315,13 @@ class ShortCutOverIT {
             assertThat(target.primary().command("GET", "key:7")).isEqualTo("the last write");
             assertThat(Contents.of(target, 1, 0)).isEqualTo(Contents.of(source, 1, 0));
         }
+    }
+
+    @Tag("full")
+    @ParameterizedTest
+    @ValueSource(strings = {"standalone"})
+    void keyByKeyVariants(String kind) throws InterruptedException {
+        aCopyKeyByKeyIsCutOverToo(kind);
     }
 
     @ParameterizedTest

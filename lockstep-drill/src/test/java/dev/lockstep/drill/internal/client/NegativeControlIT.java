@@ -220,7 +220,7 @@ class NegativeControlIT {
     }
 
     @ParameterizedTest
-    @EnumSource(names = {"SENTINEL", "CLUSTER"})
+    @EnumSource(names = {"SENTINEL"})
     void findsAClientThatForgetsItsTokenAtAFailover(DrillSettings.Topology topology) {
         try (LocalDeployment redis = servers(topology)) {
             ObservedShards observed = new ObservedShards(Schedule.shards(topology));
@@ -267,6 +267,13 @@ class NegativeControlIT {
                 assertThat(found(new SessionChecker(), history)).containsExactly(Anomaly.ROLLBACK_NOT_REPORTED);
             }
         }
+    }
+
+    @Tag("full")
+    @ParameterizedTest
+    @EnumSource(names = {"CLUSTER"})
+    void forgottenTokenVariants(DrillSettings.Topology topology) {
+        findsAClientThatForgetsItsTokenAtAFailover(topology);
     }
 
     /** Writes a register and appends, so that the list bears witness of what was lost. */

@@ -56,7 +56,9 @@ class DrawnLossesTest {
 
     static IntStream seeds() {
         IntStream regressions = IntStream.of(382, 547, 794);
-        return IntStream.concat(IntStream.rangeClosed(1, Integer.getInteger("lockstep.loss-seeds", 45)), regressions);
+        return IntStream.concat(
+                IntStream.rangeClosed(1, Integer.getInteger("lockstep.loss-seeds", 2 * Kind.values().length)),
+                regressions);
     }
 
     @ParameterizedTest(name = "seed {0}")

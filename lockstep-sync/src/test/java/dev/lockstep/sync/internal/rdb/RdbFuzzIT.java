@@ -21,7 +21,7 @@ class RdbFuzzIT {
     private static final Logger LOG = LoggerFactory.getLogger(RdbFuzzIT.class);
 
     @ParameterizedTest
-    @CsvSource({"10, 1", "13, 2", "80, 3", "17, 4", "82, 5"})
+    @CsvSource({"17, 4"})
     void damageIsToldOrWalkedOver(int format, long seed) throws Exception {
         byte[] whole = new RdbSamples(seed, 3, 30).snapshot(new RdbFormat(format), true);
         RdbFuzz fuzz = new RdbFuzz(whole, seed);
@@ -29,5 +29,12 @@ class RdbFuzzIT {
         LOG.info("Form {}, {} bytes: {} walked over, {} refused", format, whole.length, fuzz.walked(), fuzz.refused());
         assertThat(fuzz.walked()).isGreaterThan(100);
         assertThat(fuzz.refused()).isGreaterThan(1_000);
+    }
+
+    @Tag("full")
+    @ParameterizedTest
+    @CsvSource({"10, 1", "13, 2", "80, 3", "82, 5"})
+    void formatVariants(int format, long seed) throws Exception {
+        damageIsToldOrWalkedOver(format, seed);
     }
 }
