@@ -96,9 +96,11 @@ class KeepIT {
                         .config("appendfsync", "no")
                         .start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
+            LocalServer sourceServer = source.primary();
+            LocalServer targetServer = target.primary();
             for (int step = 0; step < 9; step++) {
                 if (step % 3 == 2) {
-                    ServerFolders.rewrite(source.primary());
+                    ServerFolders.rewrite(sourceServer);
                 }
                 for (int i = 0; i < 300; i++) {
                     List<String> writes = random.nextInt(200) == 0 ? RARE_WRITES : WRITES;
@@ -106,17 +108,17 @@ class KeepIT {
                             .matcher(writes.get(random.nextInt(writes.size())))
                             .replaceAll(
                                     mark -> "" + random.nextInt(mark.group().equals("?") ? DATABASES : KEYS_PER_TYPE));
-                    run(source.primary(), random.nextInt(DATABASES), line);
+                    run(sourceServer, random.nextInt(DATABASES), line);
                 }
                 target.flushAll();
                 for (int i = random.nextInt(400); i > 0; i--) {
                     run(
-                            target.primary(),
+                            targetServer,
                             random.nextInt(DATABASES),
                             "SET " + "slz".charAt(i % 3) + random.nextInt(KEYS_PER_TYPE) + " own");
                 }
-                Map<String, String> expected = contents(source.primary());
-                Map<String, String> own = contents(target.primary());
+                Map<String, String> expected = contents(sourceServer);
+                Map<String, String> own = contents(targetServer);
                 List<String> onBothSides =
                         own.keySet().stream().filter(expected::containsKey).toList();
                 expected.putAll(own);
@@ -124,7 +126,7 @@ class KeepIT {
 
                 keep(ServerFolders.load(target, ServerFolders.of(source)), kept).run();
 
-                assertThat(contents(target.primary())).isEqualTo(expected);
+                assertThat(contents(targetServer)).isEqualTo(expected);
                 List<String> named = kept.stream()
                         .map(key -> key.database() + " " + key.name())
                         .toList();
