@@ -25,6 +25,7 @@ final class Cells {
     private final String stamp;
     private final List<Cells> parents;
     private final boolean keysInLog;
+    private final @Nullable ValueCodec<?> codec;
 
     /** Filled on demand. A race is harmless, since cells are immutable. */
     private final @Nullable Cell[] names = new Cell[NAMES];
@@ -34,10 +35,18 @@ final class Cells {
     }
 
     Cells(String cache, String namespace, Naming naming) {
-        this(cache, namespace, naming, "", List.of(), true);
+        this(cache, namespace, naming, "", List.of(), true, null);
     }
 
-    private Cells(String cache, String namespace, Naming naming, String stamp, List<Cells> parents, boolean keysInLog) {
+    private Cells(
+            String cache,
+            String namespace,
+            Naming naming,
+            String stamp,
+            List<Cells> parents,
+            boolean keysInLog,
+            @Nullable ValueCodec<?> codec) {
+        this.codec = codec;
         this.cache = cache;
         this.namespace = namespace;
         this.naming = naming;
@@ -63,7 +72,18 @@ final class Cells {
                 sameName ? naming : otherNaming,
                 other.variant().isEmpty() ? "" : Digest.of(other.variant()),
                 otherParents,
-                other.keysInLog());
+                other.keysInLog(),
+                codec);
+    }
+
+    Cells withCodec(ValueCodec<?> other) {
+        return new Cells(cache, namespace, naming, stamp, parents, keysInLog, other);
+    }
+
+    /** The format of the values under these keys. */
+    @SuppressWarnings("unchecked")
+    <V> ValueCodec<V> codec(CacheSpec<V> spec) {
+        return codec == null ? spec.codec() : (ValueCodec<V>) codec;
     }
 
     /** A key's text, with the stamp that its value must carry here. */

@@ -11,8 +11,10 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What one transaction changes in several caches of a database. The application collects the changes while the transaction runs
@@ -74,6 +76,10 @@ public final class Changes {
      * @throws SQLException if the database refuses; then roll back
      */
     public void beforeCommit(Connection transaction) throws SQLException {
+        invalidate(Objects.requireNonNull(transaction, "transaction"));
+    }
+
+    private void invalidate(@Nullable Connection transaction) throws SQLException {
         Map<Integer, List<Cell>> cells = new HashMap<>();
         Set<Integer> leaseIds = new HashSet<>();
         List<Writer> writers = new ArrayList<>();
@@ -103,7 +109,7 @@ public final class Changes {
             for (Writer writer : writers) {
                 writer.announce();
             }
-            writers.get(0).beforeCommit(transaction, cells, leaseIds);
+            writers.get(0).invalidate(transaction, cells, leaseIds);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new SQLTransientException(
@@ -131,6 +137,23 @@ public final class Changes {
      */
     public void afterwards() {
         changed.forEach(Changes::delete);
+    }
+
+    /**
+     * As {@link #afterwards}, for caches of one database. Once it has returned, no read of a never-older cache gets an older value: it
+     * waits for near caches, and goes on without Redis, as {@link #beforeCommit} does.
+     *
+     * @throws io.lettuce.core.RedisException if Redis cannot be reached, and a cache is soon-equal or cannot reach its database either
+     */
+    public void committed() {
+        try {
+            invalidate(null);
+        } catch (SQLException e) {
+            afterwards(); // without the gate, only Redis can be told
+            changed.keySet().forEach(ReadThrough::awaitLease);
+            return;
+        }
+        afterCommit();
     }
 
     private static void delete(ReadThrough<?, ?> cache, Map<Integer, Set<Cell>> byLock) {

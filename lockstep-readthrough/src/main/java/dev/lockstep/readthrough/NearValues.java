@@ -96,7 +96,7 @@ final class NearValues<K, V> implements AutoCloseable {
         }
         Lookup<V> found;
         try {
-            found = text.valueFor(stamp, spec.codec());
+            found = text.valueFor(stamp, cells.codec(spec));
         } catch (RuntimeException e) {
             return null; // written by another release of the application; the read from Redis replaces it
         }

@@ -121,6 +121,11 @@ public final class ReadThrough<K, V> {
         return other == root.cells ? root : new ReadThrough<>(root, other);
     }
 
+    /** As {@link #in(Namespace)}, for a namespace whose values have another format than the cache's {@link CacheSpec} says. */
+    public ReadThrough<K, V> in(Namespace namespace, ValueCodec<V> codec) {
+        return new ReadThrough<>(root, in(namespace).cells.withCodec(codec));
+    }
+
     /**
      * The value of a key; null if the database has none. While Redis is away, it is loaded from the database.
      *
@@ -244,6 +249,10 @@ public final class ReadThrough<K, V> {
             }
             pause(RecentNames.remembered(changed));
         }
+    }
+
+    void awaitLease() {
+        pause(writer == null ? 0 : writer.leaseNanos());
     }
 
     /** Waits for the whole time, even if the thread is interrupted or woken. */

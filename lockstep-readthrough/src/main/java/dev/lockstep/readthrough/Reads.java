@@ -204,7 +204,7 @@ final class Reads<K, V> {
         public void loaded(String payload, long maxMillis) {
             boolean readable = holds();
             try {
-                value = readable ? Payload.value(payload, spec.codec()) : null;
+                value = readable ? Payload.value(payload, cells.codec(spec)) : null;
             } catch (RuntimeException e) {
                 readable = false;
                 warnings.once("The cache {} does not keep a value that its codec writes and cannot read", cells, e);
@@ -218,7 +218,7 @@ final class Reads<K, V> {
         }
 
         void loaded(String payload, Loads.Loaded<?> load) {
-            value = Payload.value(payload, spec.codec());
+            value = Payload.value(payload, cells.codec(spec));
             keep(payload, Long.MAX_VALUE, load.mayBeKept(), load.nanos());
         }
 
@@ -333,7 +333,7 @@ final class Reads<K, V> {
         Read read = new Read(cells, key);
         if (costs.goesPast(read.cell)) {
             unfilled.increment();
-            return Payload.value(loads.loadDirectly(key).payload(), spec.codec());
+            return Payload.value(loads.loadDirectly(key).payload(), cells.codec(spec));
         }
         read.send();
         read.receive();
@@ -375,7 +375,7 @@ final class Reads<K, V> {
                 loads.count.increment();
                 read.loadBegan = sources.clock().getAsLong();
                 read.changes = loads.checks.changesOfPrimary();
-                return Lookup.missing(read, spec.codec());
+                return Lookup.missing(read, cells.codec(spec));
             }
             if (read.reading.next() == Reading.Step.AWAIT) {
                 read.await(pause, false);
@@ -396,7 +396,7 @@ final class Reads<K, V> {
                 return Lookup.found(read.value);
             }
         }
-        return Lookup.missing(null, spec.codec());
+        return Lookup.missing(null, cells.codec(spec));
     }
 
     private void run(List<Read> reads) {
@@ -423,7 +423,7 @@ final class Reads<K, V> {
         }
         String payload = String.valueOf(read.reading.payload());
         try {
-            read.value = Payload.checked(payload, read.stamp(), spec.codec());
+            read.value = Payload.checked(payload, read.stamp(), read.cells.codec(spec));
         } catch (RuntimeException e) {
             read.reading = read.reading.unusable(); // of another key, or of another release of the application
             return false;

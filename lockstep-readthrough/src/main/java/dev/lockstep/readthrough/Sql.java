@@ -50,7 +50,7 @@ final class Sql {
     /** Ends a connection for good: after a plain close, its pool would hand it out again. */
     static void discard(Connection connection) {
         try (connection) {
-            connection.abort(Runnable::run);
+            physical(connection).abort(Runnable::run); // not every pool implements abort
             text(connection, "select 1");
         } catch (SQLException | RuntimeException e) {
             // As intended: the pool learns from this failure that the connection has ended.

@@ -15,6 +15,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /** Carries out {@link Writing}: what happens to the cache before a transaction commits. */
 final class Writer {
@@ -56,12 +57,13 @@ final class Writer {
     }
 
     /**
-     * Returns when the transaction may commit.
+     * Returns when no reader can get the values any more, so that the transaction may commit.
      *
+     * @param transaction null if the change is committed already. Any later claim then loads the new value, so no lock is needed
      * @param changed what to delete, by the locks of the namespaces
      * @param leaseIds of the near caches that may hold these keys
      */
-    void beforeCommit(Connection transaction, Map<Integer, List<Cell>> changed, Set<Integer> leaseIds)
+    void invalidate(@Nullable Connection transaction, Map<Integer, List<Cell>> changed, Set<Integer> leaseIds)
             throws SQLException, InterruptedException {
         List<Cell> deleted = changed.values().stream().flatMap(List::stream).toList();
         Map<Integer, List<String>> keysBySlot =
@@ -72,12 +74,14 @@ final class Writer {
         while (writing.next() != Writing.Step.COMMIT) {
             switch (writing.next()) {
                 case LOCK -> {
-                    transactions.hold(transaction, changed, this::warnOfNoWrite);
+                    if (transaction != null) {
+                        transactions.hold(transaction, changed, this::warnOfNoWrite);
+                    }
                     writing = writing.after();
                 }
                 case DELETE -> {
                     Map<Integer, CompletionStage<String>> sent = delete(writing, keysBySlot, gate, entries);
-                    KnownGate belief = transactions.read(transaction);
+                    KnownGate belief = transaction == null ? gate.fresh() : transactions.read(transaction);
                     pause = Math.max(pause, longestLease(belief, leaseIds));
                     writing = writing.after(histories(sent, until), belief, clock.getAsLong() - until < 0);
                     if (writing.next() == Writing.Step.DELETE) {
@@ -119,6 +123,11 @@ final class Writer {
                         + " were committed before, readers may have got old values. Call it after the changes and before their commit,"
                         + " on the same connection",
                 cells);
+    }
+
+    /** The longest lease of this cache's near caches, as last read from the gate. */
+    long leaseNanos() {
+        return gate.nearNanos(cells.leaseId());
     }
 
     /** Whether both writers belong to the same database. */

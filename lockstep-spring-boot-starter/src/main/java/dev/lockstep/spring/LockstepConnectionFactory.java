@@ -3,6 +3,7 @@ package dev.lockstep.spring;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.client.Session;
+import dev.lockstep.spring.internal.WriterProbe;
 import dev.lockstep.topology.Deployment;
 import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.api.StatefulConnection;
@@ -166,6 +167,10 @@ public class LockstepConnectionFactory extends FactorySettings {
     /** As Spring's own, but without {@link #isClusterAware()}, which is too slow for each call. */
     @Override
     public RedisConnection getConnection() {
+        RedisConnection stub = WriterProbe.connection();
+        if (stub != null) {
+            return stub;
+        }
         if (!isRunning()) {
             super.getConnection(); // throws, and names the state
         }

@@ -2,6 +2,7 @@ package dev.lockstep.spring.cache;
 
 import dev.lockstep.spring.internal.PinnedKeyCache;
 import java.nio.charset.StandardCharsets;
+import java.util.stream.Stream;
 
 /**
  * The entries of a cache under one key prefix. The prefix may depend on the calling thread, so later work takes it from here.
@@ -25,8 +26,9 @@ record CacheScope(LockstepCache cache, String pattern, boolean hasPrefix) {
         return pattern.substring(0, Math.max(0, pattern.indexOf('*')));
     }
 
-    /** Whether the caller clears several prefixes, for example as the tenant {@code *}. A star in the cache's name means itself. */
+    /** Whether the caller clears several prefixes, for example as the tenant {@code *}. A star within a word of the name means itself. */
     boolean hasWildcardPrefix() {
-        return PinnedKeyCache.hasWildcardPrefix(pattern) && !cache.getName().contains("*");
+        return PinnedKeyCache.hasWildcardPrefix(pattern)
+                && Stream.of(cache.getName().split(":", -1)).noneMatch(word -> word.length() > 1 && word.contains("*"));
     }
 }

@@ -35,7 +35,7 @@ import reactor.core.publisher.Mono;
  *
  * <p>Prefix and key conversion may depend on the calling thread, so each call computes its Redis key before it defers any work.
  */
-final class LockstepCache extends RedisCache implements DeferredEvictions {
+sealed class LockstepCache extends RedisCache implements DeferredEvictions permits CustomWriterCache {
 
     /**
      * What all caches have in common.
@@ -58,7 +58,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
     private final Common common;
     private final Outages outages;
     private final @Nullable NearValues near;
-    private final BooleanSupplier hasDatabaseCache;
+    private final boolean hasDatabaseCache;
     private final RecentMisses misses = new RecentMisses();
     private final PendingChanges pending = new PendingChanges();
 
@@ -71,7 +71,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
             RedisCacheConfiguration configuration,
             Common common,
             @Nullable NearValues near,
-            BooleanSupplier hasDatabaseCache) {
+            boolean hasDatabaseCache) {
         super(name, common.writer(), configuration);
         this.common = common;
         this.outages = common.outages();
@@ -79,7 +79,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
         this.hasDatabaseCache = hasDatabaseCache;
     }
 
-    private byte[] nameOf(Object key) {
+    byte[] nameOf(Object key) {
         return serializeCacheKey(createCacheKey(key));
     }
 
@@ -90,8 +90,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
     }
 
     private boolean isOwnFormat(byte[] stored) {
-        return !DatabaseEntries.isValueOrClaim(stored)
-                && !(DatabaseEntries.mayBeTripwire(stored) && hasDatabaseCache.getAsBoolean());
+        return !DatabaseEntries.isValueOrClaim(stored) && !(DatabaseEntries.mayBeTripwire(stored) && hasDatabaseCache);
     }
 
     /** An entry of a database cache is a miss. */
@@ -114,11 +113,11 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
     private @Nullable Object find(Object key, byte[] name) {
         PendingChanges.Change change = pending.find(name);
         if (change != null) {
-            return counted(change.value());
+            return counted(name, change.value());
         }
         Session session = near == null ? null : common.factory().session();
         Tracked<NearValue> there = near == null ? null : near.find(name, session);
-        return there != null ? counted(there.value()) : outages.read(name, () -> ask(key, name, session));
+        return there != null ? counted(name, there.value()) : outages.read(name, () -> ask(key, name, session));
     }
 
     private void noteIfWithoutPrimary(byte[] missed) {
@@ -137,7 +136,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
         } catch (RuntimeException e) {
             throw translated(e);
         }
-        return near.mayShow(name, session) ? counted(found) : super.lookup(key);
+        return near.mayShow(name, session) ? counted(name, found) : super.lookup(key);
     }
 
     private RuntimeException translated(RuntimeException failure) {
@@ -146,14 +145,28 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
     }
 
     /** Updates the statistics as Spring's writer does for a read. */
-    private @Nullable Object counted(@Nullable NearValue found) {
+    private @Nullable Object counted(byte[] name, @Nullable NearValue found) {
         common.statistics().incGets(getName());
         if (found == null) {
             common.statistics().incMisses(getName());
             return null;
         }
         common.statistics().incHits(getName());
-        return found.object(this::deserializeCacheValue);
+        return found.object(stored -> decode(name, stored));
+    }
+
+    /** Decodes a value that was read without the writer. */
+    @Nullable
+    Object decode(byte[] name, byte[] stored) {
+        return deserializeCacheValue(stored);
+    }
+
+    boolean hasNearCache() {
+        return near != null;
+    }
+
+    boolean mayBlock() {
+        return BlockingThreads.here();
     }
 
     @Override
@@ -173,12 +186,13 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
     private CompletableFuture<ValueWrapper> findLater(Object key, byte[] name) {
         PendingChanges.Change change = pending.find(name);
         if (change != null) {
-            return outages.readLater(name, CompletableFuture.completedFuture(toValueWrapper(counted(change.value()))));
+            return outages.readLater(
+                    name, CompletableFuture.completedFuture(toValueWrapper(counted(name, change.value()))));
         }
         Session session = near == null ? null : common.factory().session();
         Tracked<NearValue> there = near == null ? null : near.find(name, session);
         if (there != null) {
-            return CompletableFuture.completedFuture(toValueWrapper(counted(there.value())));
+            return CompletableFuture.completedFuture(toValueWrapper(counted(name, there.value())));
         }
         if (outages.bypasses(name)) {
             return CompletableFuture.completedFuture(null);
@@ -192,7 +206,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
         }
         return near.readLater(name)
                 .thenCompose(found -> near.mayShow(name, session)
-                        ? CompletableFuture.completedFuture(toValueWrapper(counted(found)))
+                        ? CompletableFuture.completedFuture(toValueWrapper(counted(name, found)))
                         : getCacheWriter()
                                 .retrieve(getName(), name)
                                 .thenApply(
@@ -332,7 +346,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
             forget(name);
             return;
         }
-        if (BlockingThreads.here()) {
+        if (mayBlock()) {
             Duration life = Expiries.of(this, key, value);
             // A replica's miss does not show that there is a primary.
             if (loaded && common.factory().readsFromReplicas()) {
@@ -348,7 +362,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
 
     /** A loaded value must not wait for a failover, after which it could replace what other pods have evicted meanwhile. */
     private boolean skipsFill(byte[] name, byte[] bytes) {
-        if (common.factory().readsFromReplicas() && BlockingThreads.here() && outages.isOnReplica(name, bytes)) {
+        if (common.factory().readsFromReplicas() && mayBlock() && outages.isOnReplica(name, bytes)) {
             return true;
         }
         noteIfWithoutPrimary(name);
@@ -413,7 +427,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
 
     private void evict(CacheScope scope, byte[] name) {
         supersede(name);
-        if (BlockingThreads.here()) {
+        if (mayBlock()) {
             outages.write(scope, name, () -> remove(name));
         } else {
             addPending(name, null, outages.writeLater(scope, name, () -> removeLater(name)));
@@ -465,7 +479,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
         return failure.getCause() instanceof OutcomeUnknownException && System.nanoTime() - began < REPEATED_WITHIN;
     }
 
-    private boolean removeOnce(byte[] name) {
+    boolean removeOnce(byte[] name) {
         try (RedisConnection connection = common.factory().getConnection()) {
             Long removed = connection.keyCommands().del(name);
             common.statistics().incDeletes(getName());
@@ -492,7 +506,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
     }
 
     private void clear(CacheScope scope) {
-        if (BlockingThreads.here()) {
+        if (mayBlock()) {
             invalidate(scope);
         } else {
             BlockingThreads.LATER.execute(() -> invalidate(scope));
@@ -566,7 +580,7 @@ final class LockstepCache extends RedisCache implements DeferredEvictions {
     }
 
     /** Drops a key that this JVM has changed, without waiting for the invalidation. */
-    private void forget(byte[] name) {
+    void forget(byte[] name) {
         if (near != null) {
             near.forget(name);
         }

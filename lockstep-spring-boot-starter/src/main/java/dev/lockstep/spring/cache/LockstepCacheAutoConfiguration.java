@@ -1,8 +1,6 @@
 package dev.lockstep.spring.cache;
 
 import dev.lockstep.spring.LockstepAutoConfiguration;
-import dev.lockstep.spring.LockstepProperties;
-import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -20,21 +18,15 @@ import org.springframework.core.env.Environment;
 public class LockstepCacheAutoConfiguration {
 
     @Bean
-    static CacheManagerReplacer lockstepCacheExchange(
-            ConfigurableListableBeanFactory beans,
-            ObjectProvider<LockstepProperties> client,
-            ObjectProvider<LockstepCacheProperties> properties) {
-        return new CacheManagerReplacer(beans, client, properties);
+    static CacheManagerPostProcessor lockstepCacheExchange(ConfigurableListableBeanFactory beans) {
+        return new CacheManagerPostProcessor(beans);
     }
 
     @Bean
     @Lazy(false)
-    static IneffectiveSettings lockstepIdleCacheSettings(
-            ConfigurableListableBeanFactory beans,
-            Environment environment,
-            CacheManagerReplacer replacer,
-            LockstepCacheProperties properties) {
-        return new IneffectiveSettings(beans, environment, replacer, properties);
+    static CacheReport lockstepCacheReport(
+            ConfigurableListableBeanFactory beans, Environment environment, CacheManagerPostProcessor managers) {
+        return new CacheReport(beans, environment, managers);
     }
 
     /** Counters for monitoring, beside those of Spring Boot. */
@@ -43,8 +35,8 @@ public class LockstepCacheAutoConfiguration {
     static class Metering {
 
         @Bean
-        CacheMeters lockstepCacheMeters(CacheManagerReplacer replacer, LockstepCacheProperties properties) {
-            return new CacheMeters(replacer, properties.nearCache().keySet());
+        CacheMeters lockstepCacheMeters(CacheManagerPostProcessor managers) {
+            return new CacheMeters(managers.features());
         }
     }
 }

@@ -4,12 +4,13 @@ import dev.lockstep.nearcache.NearCacheSpec;
 import java.time.Duration;
 import java.util.Map;
 import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.ConstructorBinding;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /**
  * What {@code spring.cache.*} cannot say.
  *
- * @param nearCache Caches that are also kept in this JVM, by their names.
+ * @param nearCache Caches that are also kept in this JVM, by their names or by patterns such as role:*.
  * @param caching All caches in Redis.
  */
 @ConfigurationProperties("lockstep")
@@ -55,12 +56,20 @@ public record LockstepCacheProperties(
      * @param onFailure Whether values are loaded, or the call fails.
      * @param timeout How long a read waits for Redis before the value is loaded. Once that has happened, further ones do not wait
      *     until Redis is back.
+     * @param allManagers Whether this also applies to the caches of the application's own cache managers that no property names.
      */
     public record Caching(
             @DefaultValue("true") boolean enabled,
             @DefaultValue("load") OnFailure onFailure,
-            @DefaultValue("2s") Duration timeout) {
+            @DefaultValue("2s") Duration timeout,
+            @DefaultValue("false") boolean allManagers) {
 
+        /** Leaves the application's own cache managers out. */
+        public Caching(boolean enabled, OnFailure onFailure, Duration timeout) {
+            this(enabled, onFailure, timeout, false);
+        }
+
+        @ConstructorBinding
         public Caching {
             if (timeout.isZero() || timeout.isNegative()) {
                 throw new IllegalArgumentException(

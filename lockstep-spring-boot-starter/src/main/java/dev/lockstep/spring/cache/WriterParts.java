@@ -1,18 +1,23 @@
 package dev.lockstep.spring.cache;
 
+import dev.lockstep.spring.internal.Delegates;
 import java.lang.reflect.Constructor;
 import java.lang.reflect.Field;
 import java.time.Duration;
+import java.util.List;
 import org.springframework.beans.BeanUtils;
+import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.data.redis.cache.BatchStrategies;
 import org.springframework.data.redis.cache.BatchStrategy;
 import org.springframework.data.redis.cache.CacheStatisticsCollector;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.core.RedisAccessor;
+import org.springframework.data.redis.core.RedisTemplate;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * The parts of Spring's default cache writer, read by reflection.
+ * The parts of a cache writer, read by reflection.
  *
  * @param factory the servers that it writes to
  * @param statistics where it counts
@@ -41,9 +46,8 @@ record WriterParts(
 
     /** @throws IllegalStateException if the writer lacks these parts; the message says why */
     static WriterParts of(RedisCacheWriter writer) {
-        if (!writer.getClass().getName().equals("org.springframework.data.redis.cache.DefaultRedisCacheWriter")) {
-            throw new IllegalStateException("they are written by the application's own "
-                    + writer.getClass().getName() + ". Use a writer that RedisCacheWriter makes");
+        if (isCustom(writer)) {
+            return ofCustom(writer);
         }
         RedisConnectionFactory factory = part(writer, "connectionFactory", RedisConnectionFactory.class);
         CacheStatisticsCollector statistics = part(writer, "statistics", CacheStatisticsCollector.class);
@@ -71,6 +75,28 @@ record WriterParts(
         } catch (NoSuchMethodException e) {
             throw unknown("a constructor");
         }
+    }
+
+    static boolean isCustom(RedisCacheWriter writer) {
+        return !writer.getClass().getName().equals("org.springframework.data.redis.cache.DefaultRedisCacheWriter");
+    }
+
+    private static WriterParts ofCustom(RedisCacheWriter writer) {
+        String subject = "its writer " + writer.getClass().getName();
+        List<RedisConnectionFactory> factories =
+                Delegates.find(writer, RedisConnectionFactory.class, RedisCacheWriter.class, RedisAccessor.class);
+        if (factories.size() != 1) {
+            throw new IllegalStateException(
+                    subject + " has " + factories.size() + " connection factories in its fields. Expected one");
+        }
+        for (Object template : Delegates.find(writer, RedisTemplate.class, RedisCacheWriter.class)) {
+            // It would bind the connection of a WriterProbe to the caller's transaction.
+            if (Boolean.TRUE.equals(new DirectFieldAccessor(template).getPropertyValue("enableTransactionSupport"))) {
+                throw new IllegalStateException(
+                        subject + " uses a RedisTemplate with transaction support. Expected one without");
+            }
+        }
+        return new WriterParts(factories.get(0), CacheStatisticsCollector.none(), writer, Clearing.OWN);
     }
 
     private static Clearing clearing(RedisCacheWriter writer) {

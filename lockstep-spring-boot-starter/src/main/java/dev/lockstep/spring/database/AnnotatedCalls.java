@@ -1,9 +1,13 @@
 package dev.lockstep.spring.database;
 
+import dev.lockstep.spring.internal.CacheNames;
 import java.lang.reflect.Method;
 import java.util.Collection;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.aopalliance.aop.Advice;
@@ -48,7 +52,7 @@ import org.springframework.util.function.SingletonSupplier;
 final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
 
     private final BeanFactory beans;
-    private final Set<String> caches;
+    private final CacheNames caches;
     private final ObjectProvider<CacheOperationSource> operations;
     private final ObjectProvider<PlatformTransactionManager> transactions;
     private final Supplier<@Nullable TransactionAttributeSource> attributes;
@@ -70,17 +74,21 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
             ObjectProvider<CacheOperationSource> operations,
             ObjectProvider<PlatformTransactionManager> transactions,
             ObjectProvider<TransactionAttributeSource> attributes,
-            Set<String> caches,
+            CacheNames caches,
             Set<String> strict) {
         this.beans = beans;
         this.caches = caches;
         this.operations = operations;
         this.transactions = transactions;
         this.attributes = SingletonSupplier.ofNullable(attributes::getIfUnique); // it is asked with each call
-        cached = new Methods(one -> isOneOf(one, caches));
-        putting = new Methods(one -> one instanceof CachePutOperation && isOneOf(one, caches));
-        needingSuccess = new Methods(one -> FailedChanges.needsSuccess(one) && isOneOf(one, caches));
-        changing = new Methods(one -> !(one instanceof CacheableOperation) && isOneOf(one, strict));
+        // Marking a call does an ordinary cache no harm, but moving its transaction would.
+        Map<String, Boolean> known = new ConcurrentHashMap<>();
+        Predicate<String> mayBeCovered = name -> known.computeIfAbsent(name, caches::mayCover);
+        cached = new Methods(one -> isOneOf(one, mayBeCovered));
+        putting = new Methods(one -> one instanceof CachePutOperation && isOneOf(one, mayBeCovered));
+        needingSuccess = new Methods(one -> FailedChanges.needsSuccess(one) && isOneOf(one, mayBeCovered));
+        changing = new Methods(one -> !(one instanceof CacheableOperation)
+                && isOneOf(one, name -> strict.contains(Objects.toString(caches.match(name, true), ""))));
     }
 
     @Override
@@ -215,9 +223,9 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
     }
 
     /** A resolver may choose any cache for an operation that names none. */
-    private static boolean isOneOf(CacheOperation operation, Set<String> names) {
+    private static boolean isOneOf(CacheOperation operation, Predicate<String> names) {
         return operation.getCacheNames().isEmpty()
-                || operation.getCacheNames().stream().anyMatch(names::contains);
+                || operation.getCacheNames().stream().anyMatch(names);
     }
 
     /** Marks the advisors of this class: a proxy that has one is arranged already. */

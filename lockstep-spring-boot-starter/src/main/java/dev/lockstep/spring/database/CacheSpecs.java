@@ -3,6 +3,7 @@ package dev.lockstep.spring.database;
 import dev.lockstep.readthrough.Agreement;
 import dev.lockstep.readthrough.CacheSpec;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
+import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.ForeignVariables;
 import java.time.Duration;
 import java.util.Map;
@@ -11,7 +12,6 @@ import org.springframework.boot.context.properties.bind.BindHandler;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.core.env.Environment;
-import org.springframework.data.redis.cache.RedisCacheConfiguration;
 
 /** Derives a database cache's {@link CacheSpec} from the settings of Spring's own cache of that name. */
 final class CacheSpecs {
@@ -35,21 +35,25 @@ final class CacheSpecs {
 
     private CacheSpecs() {}
 
-    static CacheSpec<Object> of(String name, Level level, PlainEntries plain, Environment environment) {
-        RedisCacheConfiguration configuration = plain.getCacheConfiguration();
-        Duration expiry = plain.maxExpiry();
+    /** @param isAutoConfigured if not, or with a pattern, each cache of the group may have its own expiry */
+    static CacheSpec<Object> of(CacheGroup group, boolean isAutoConfigured, Environment environment) {
+        Level level = group.opener.level();
+        PlainEntries plain = group.rootKeys().plain();
+        boolean isSingle = isAutoConfigured && !CacheNames.hasWildcard(group.pattern);
+        Duration expiry = isSingle ? plain.maxExpiry() : PlainEntries.MAX_EXPIRY;
         Duration absence = expiry.compareTo(LONGEST_ABSENCE) < 0 ? expiry : LONGEST_ABSENCE;
         CacheSpec<Object> spec = CacheSpec.of(plain)
                 .agreement(level == Level.SOON_EQUAL ? Agreement.SOON_EQUAL : Agreement.NEVER_OLDER)
                 .expiry(expiry)
-                .absence(configuration.getAllowCacheNullValues() ? absence : Duration.ZERO);
-        Near near = Binder.get(environment)
+                .absence(!isSingle || plain.isAllowNullValues() ? absence : Duration.ZERO);
+        Map<String, Near> nearCaches = Binder.get(environment)
                 .bind(
                         "lockstep.near-cache",
                         Bindable.mapOf(String.class, Near.class),
                         new ForeignVariables(BindHandler.DEFAULT))
-                .orElse(Map.of())
-                .get(name);
+                .orElse(Map.of());
+        String match = new CacheNames(nearCaches.keySet()).matchAll(group.pattern, !isAutoConfigured);
+        Near near = match == null ? null : nearCaches.get(match);
         return near == null || level == Level.PREPARE ? spec : near.in(spec, level);
     }
 }

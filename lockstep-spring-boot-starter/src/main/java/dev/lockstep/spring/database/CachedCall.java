@@ -187,7 +187,7 @@ final class CachedCall {
                 }
             }
         }
-        return false;
+        return ManualLoad.isPending();
     }
 
     /** Visits every load of this thread. */
@@ -197,6 +197,7 @@ final class CachedCall {
                 call = call.outer) {
             call.loads().forEach(news);
         }
+        ManualLoad.forEach(news);
     }
 
     /** Records that a transaction of this thread is about to end. */
@@ -232,7 +233,7 @@ final class CachedCall {
     private synchronized @Nullable PendingLoad find(DatabaseCache cache, ResolvedKey key, boolean take) {
         for (Iterator<PendingLoad> all = loads.iterator(); all.hasNext(); ) {
             PendingLoad load = all.next();
-            if (load.cache == cache && load.key.isSameEntry(key)) {
+            if (load.isFor(cache, key)) {
                 if (take) {
                     all.remove();
                 }

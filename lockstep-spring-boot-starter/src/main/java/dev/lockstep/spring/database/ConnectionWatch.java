@@ -1,11 +1,15 @@
 package dev.lockstep.spring.database;
 
+import dev.lockstep.spring.internal.AutoConfiguredBeans;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.sql.Connection;
-import java.util.Map;
+import java.util.Collections;
+import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.Set;
+import java.util.WeakHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import javax.sql.DataSource;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
@@ -53,21 +57,46 @@ final class ConnectionWatch implements BeanPostProcessor {
     /** A JdbcClient has a NamedParameterJdbcTemplate, which has the JdbcTemplate. */
     private static final int DEEPEST_TEMPLATE = 3;
 
-    private final Map<DataSource, JdbcSource> sources = new ConcurrentHashMap<>();
+    private final List<JdbcSource> sources = new CopyOnWriteArrayList<>();
+
+    /** Those that the application uses. Guarded by this. */
+    private final Set<DataSource> pools = Collections.newSetFromMap(new WeakHashMap<>());
+
     private final ConfigurableListableBeanFactory beans;
 
     ConnectionWatch(ConfigurableListableBeanFactory beans) {
         this.beans = beans;
     }
 
-    /** Watches the connections of this DataSource from now on. */
-    void add(DataSource pool, JdbcSource source) {
-        sources.put(pool, source);
+    /** Watches the connections of this database from now on. */
+    synchronized void add(JdbcSource source) {
+        if (!sources.contains(source)) {
+            pools.forEach(source.routes::add);
+            sources.add(source);
+        }
+    }
+
+    private synchronized void register(DataSource pool) {
+        if (pools.add(pool)) {
+            sources.forEach(source -> source.routes.add(pool));
+        }
+    }
+
+    /** Behind a router, any of several databases may have the connection. */
+    private Connection handOut(DataSource pool, JdbcSource.Pool direct) throws Throwable {
+        JdbcSource.Pool chain = direct;
+        for (JdbcSource source : sources) {
+            JdbcSource.Pool next = chain;
+            chain = source.routes.contains(pool) ? () -> source.handOut(next) : () -> source.handOutUnrelated(next);
+        }
+        return chain.take();
     }
 
     @Override
     public Object postProcessBeforeInitialization(Object bean, String name) {
-        if (bean instanceof JdbcTemplate template && bean.getClass() == JdbcTemplate.class && isOfSpringBoot(name)) {
+        if (bean instanceof JdbcTemplate template
+                && bean.getClass() == JdbcTemplate.class
+                && AutoConfiguredBeans.contains(beans, name)) {
             DataSource pool = template.getDataSource();
             return pool == null || NativeDetector.inNativeImage()
                     ? bean
@@ -79,14 +108,6 @@ final class ConnectionWatch implements BeanPostProcessor {
             Jpa.watch(bean, this);
         }
         return bean;
-    }
-
-    /** Only such a template can be replaced: the application may still refer to one that it has made. */
-    private boolean isOfSpringBoot(String name) {
-        String maker = beans.containsBeanDefinition(name)
-                ? beans.getBeanDefinition(name).getFactoryBeanName()
-                : null;
-        return maker != null && maker.startsWith("org.springframework.boot.");
     }
 
     @Override
@@ -132,6 +153,7 @@ final class ConnectionWatch implements BeanPostProcessor {
                 || NativeDetector.inNativeImage()) {
             return pool;
         }
+        register(pool);
         // As an InfrastructureProxy it shares the transactions of the pool itself.
         ProxyFactory proxy = new ProxyFactory(DataSource.class, InfrastructureProxy.class);
         if (canBeExtended(pool.getClass())) { // for code that casts what getDataSource() returns
@@ -142,9 +164,8 @@ final class ConnectionWatch implements BeanPostProcessor {
             if (call.getMethod().getDeclaringClass() == InfrastructureProxy.class) {
                 return TransactionSynchronizationUtils.unwrapResourceIfNecessary(pool);
             }
-            JdbcSource source = sources.get(pool);
-            return source != null && call.getMethod().getName().equals("getConnection")
-                    ? source.handOut(() -> (Connection) Objects.requireNonNull(invoke(pool, call)))
+            return call.getMethod().getName().equals("getConnection")
+                    ? handOut(pool, () -> (Connection) Objects.requireNonNull(invoke(pool, call)))
                     : invoke(pool, call);
         });
         return (DataSource) proxy.getProxy();

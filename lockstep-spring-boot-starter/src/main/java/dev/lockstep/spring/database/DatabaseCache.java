@@ -4,11 +4,11 @@ import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.readthrough.Changes;
 import dev.lockstep.readthrough.Lookup;
 import dev.lockstep.readthrough.ReadThrough;
+import dev.lockstep.spring.internal.CacheDefinition;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -16,6 +16,8 @@ import org.slf4j.LoggerFactory;
 import org.springframework.cache.Cache;
 import org.springframework.cache.support.SimpleValueWrapper;
 import org.springframework.dao.DataAccessResourceFailureException;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.function.SingletonSupplier;
 
 /**
  * A cache whose values come from a database, by methods of the application. A {@code @CachePut} or an eviction counts as a change
@@ -25,22 +27,17 @@ final class DatabaseCache implements Cache {
 
     private static final Logger log = LoggerFactory.getLogger(DatabaseCache.class);
 
+    final CacheGroup group;
+
     private final String name;
-
-    /** Whether a replica's answer is better than none. */
-    final boolean acceptsReplicas;
-
     private final Supplier<KeyResolver> keys;
     private final CacheOpener opening;
-    private final AtomicBoolean late = new AtomicBoolean();
-    private final AtomicBoolean cold = new AtomicBoolean();
 
-    /** @param opening opens the cache once its database can be reached */
-    DatabaseCache(String name, boolean acceptsReplicas, Supplier<KeyResolver> keys, CacheOpener opening) {
-        this.name = name;
-        this.acceptsReplicas = acceptsReplicas;
-        this.keys = keys;
-        this.opening = opening;
+    DatabaseCache(CacheGroup group, CacheDefinition definition) {
+        this.group = group;
+        name = definition.name();
+        keys = SingletonSupplier.of(() -> group.keysOf(definition))::obtain;
+        opening = group.opener;
     }
 
     @Override
@@ -50,7 +47,7 @@ final class DatabaseCache implements Cache {
 
     @Override
     public Object getNativeCache() {
-        return values().in(keys.get().currentNamespace());
+        return keys.get().view(values(), keys.get().currentNamespace());
     }
 
     LockstepDatabaseProperties.Level level() {
@@ -65,23 +62,15 @@ final class DatabaseCache implements Cache {
         return opening.get().values();
     }
 
-    /** How it follows the database's log, in words. Asks no server. */
-    String following() {
-        CacheOpener.OpenCache parts = opening.ifOpen();
-        if (parts == null && opening.failure() instanceof IllegalStateException wrong) {
-            return "not open, so its calls fail: " + wrong.getMessage();
-        }
-        return parts == null
-                ? "not open, since its database was away"
-                : parts.values().followStatus().map(String::valueOf).orElse("follows no log on prepare");
-    }
-
     ValueSource source() {
         return opening.get().source();
     }
 
     Duration expiryOf(ResolvedKey key, @Nullable Object value, boolean synchronizedLoad) {
-        return keys.get().plain().expiryOf(key.original(), value, synchronizedLoad);
+        PlainEntries plain = keys.get().plain();
+        return value == null && !plain.isAllowNullValues()
+                ? Duration.ZERO
+                : plain.expiryOf(key.original(), value, synchronizedLoad);
     }
 
     /** Spring's own cache, if that still answers this read. */
@@ -92,7 +81,7 @@ final class DatabaseCache implements Cache {
 
     @Override
     public @Nullable ValueWrapper get(Object key) {
-        return find(keys.get().resolve(key), CachedCall.current());
+        return find(keys.get().resolve(key), CachedCall.current(), !group.settings.fillOnPut());
     }
 
     /** Whether the current transaction has changed it, so that only this transaction sees what it has written. */
@@ -101,8 +90,11 @@ final class DatabaseCache implements Cache {
         return changes != null && changes.has(this, key);
     }
 
-    /** @param call whose method is called if nothing is found; null if the value will not be kept */
-    private @Nullable ValueWrapper find(ResolvedKey key, @Nullable CachedCall call) {
+    /**
+     * @param call whose method is called if nothing is found; null if the application asks the cache itself
+     * @param mayWait for another caller's load. That of a {@link ManualLoad} may never come
+     */
+    private @Nullable ValueWrapper find(ResolvedKey key, @Nullable CachedCall call, boolean mayWait) {
         CacheOpener.OpenCache parts = opening.find();
         if (parts == null || isChangedHere(key)) {
             return null;
@@ -115,15 +107,20 @@ final class DatabaseCache implements Cache {
             }
             return found;
         }
-        ReadThrough<Object, Object> values = parts.values().in(key.namespace());
+        ReadThrough<Object, Object> values = keys.get().view(parts.values(), key.namespace());
         Object whole = key.structured();
-        if (call == null || !call.onlyReads() || CachedCall.isLoading(this, key)) {
+        if (group.settings.fillOnPut()) {
+            ManualLoad.abandon(this, key);
+        }
+        boolean mayLoad =
+                call == null ? group.settings.fillOnPut() && !parts.source().isHeld() : call.onlyReads();
+        if (!mayLoad || CachedCall.isLoading(this, key)) {
             return found(values.peek(whole));
         }
         // A new transaction suspends only a transaction of the same source, together with its JPA state.
-        boolean apart = call.isApart() && parts.source().inUse() != null;
+        boolean apart = call != null && call.isApart() && parts.source().inUse() != null;
         boolean showsNewest = apart || parts.source().showsNewest();
-        Lookup<Object> lookup = showsNewest ? lookUp(values, parts.source(), whole) : values.peek(whole);
+        Lookup<Object> lookup = showsNewest ? lookUp(values, parts.source(), whole, mayWait) : values.peek(whole);
         if (lookup.isFound()) {
             return found(lookup);
         }
@@ -137,18 +134,23 @@ final class DatabaseCache implements Cache {
         } else if (!lookup.mayFill()) {
             load.giveUp();
         }
-        if (lookup.mayFill() || isNeverOlder()) {
+        if (call == null) {
+            if (showsNewest) {
+                ManualLoad.begin(load);
+            }
+        } else if (lookup.mayFill() || isNeverOlder()) {
             call.add(load);
         }
         return null;
     }
 
-    private static Lookup<Object> lookUp(ReadThrough<Object, Object> values, ValueSource source, Object whole) {
-        return source.isHeld() ? values.lookUpWithoutWaiting(whole) : values.lookUp(whole);
+    private static Lookup<Object> lookUp(
+            ReadThrough<Object, Object> values, ValueSource source, Object whole, boolean mayWait) {
+        return !mayWait || source.isHeld() ? values.lookUpWithoutWaiting(whole) : values.lookUp(whole);
     }
 
     private void willNotKeep() {
-        if (cold.compareAndSet(false, true)) {
+        if (group.isFirst("old snapshot")) {
             log.info(
                     "A value of the cache {} is not cached, since it may not be what is committed. It"
                             + " was loaded in a transaction that may have written or have a snapshot, with READ"
@@ -184,7 +186,7 @@ final class DatabaseCache implements Cache {
         }
         CachedCall call = CachedCall.beginLoading();
         try {
-            ValueWrapper found = find(resolved, call);
+            ValueWrapper found = find(resolved, call, true);
             if (found != null) {
                 return unwrapped(found);
             }
@@ -221,7 +223,7 @@ final class DatabaseCache implements Cache {
         }
         CachedCall call = CachedCall.beginLoading();
         try {
-            ValueWrapper found = find(resolved, call);
+            ValueWrapper found = find(resolved, call, true);
             if (found != null) {
                 return CompletableFuture.completedFuture(unwrapped(found));
             }
@@ -242,7 +244,7 @@ final class DatabaseCache implements Cache {
         }
     }
 
-    /** Keeps a value that a {@code @Cacheable} method has loaded. Any other put is a change, which may never be committed. */
+    /** Keeps a value that this thread has loaded after its miss. Any other put is a change, which may never be committed. */
     @Override
     public void put(Object key, @Nullable Object value) {
         CachedCall call = CachedCall.current();
@@ -253,8 +255,62 @@ final class DatabaseCache implements Cache {
                 before.put(key, value);
             }
             keep(call, resolved, value, false);
-        } else {
+        } else if (call != null || !putManually(key, value)) {
             change(key);
+        }
+    }
+
+    /** Returns false if the put has to count as a change. */
+    private boolean putManually(Object key, @Nullable Object value) {
+        if (!group.settings.fillOnPut()) {
+            if (group.isFirst("put")) {
+                log.warn(
+                        "Cache.put on the cache {} evicts the key instead of storing the value. If your code puts what it has loaded"
+                                + " after a miss, set {}.fill-on-put=true",
+                        name,
+                        group.property());
+            }
+            return false;
+        }
+        Cache ordinary = keys.get().ordinary();
+        if (ordinary != null && !TransactionSynchronizationManager.isActualTransactionActive()) {
+            change(key);
+            ordinary.put(key, value);
+            return true;
+        }
+        ResolvedKey resolved = keys.get().resolve(key);
+        PendingLoad load = ManualLoad.take(this, resolved);
+        if (load == null) {
+            return false;
+        }
+        try {
+            if (!load.isFullySeen()) {
+                if (group.isFirst("put")) {
+                    log.warn(
+                            "Cache.put on the cache {} evicts the key, since Lockstep has not seen its thread load the value from the cache's"
+                                    + " database after the miss. Cache.get(key, loader) also caches loads that it cannot see",
+                            name);
+                }
+                return false;
+            }
+            if (load.hasClaim()) {
+                load.loaded(value, false);
+                return true;
+            }
+        } finally {
+            load.giveUp();
+        }
+        return agreesWith(resolved, value);
+    }
+
+    /**
+     * Whether the cache has this value or none, once the caller with the claim has finished. An eviction is then needless, and would keep a
+     * key with many readers from ever being filled.
+     */
+    private boolean agreesWith(ResolvedKey key, @Nullable Object value) {
+        try (Lookup<Object> now =
+                lookUp(keys.get().view(values(), key.namespace()), source(), key.structured(), true)) {
+            return now.isFound() ? keys.get().plain().hasSameEncoding(now.value(), value) : now.mayFill();
         }
     }
 
@@ -291,6 +347,8 @@ final class DatabaseCache implements Cache {
         if (changes != null) {
             try {
                 changes.add(this, eviction);
+                // Within a router's transaction, neither Spring's commit nor its rollback reaches the database.
+                source().evictInExternalTransaction(this, eviction);
             } catch (DataAccessResourceFailureException e) {
                 changes.refuse(e);
                 throw e;
@@ -352,10 +410,11 @@ final class DatabaseCache implements Cache {
     }
 
     private void changed(Eviction eviction) {
-        wasToldLate();
-        Changes committed = new Changes();
-        eviction.addTo(committed, values());
-        committed.afterwards();
+        if (!source().evictInExternalTransaction(this, eviction)) {
+            Changes changes = new Changes();
+            eviction.addTo(changes, values());
+            changes.committed();
+        }
         if (eviction.plain() != null) {
             evictPlain(eviction.plain());
         }
@@ -363,12 +422,12 @@ final class DatabaseCache implements Cache {
 
     /** Warns once that readers may have got an older value between the commit and this change. */
     void wasToldLate() {
-        if (level() != LockstepDatabaseProperties.Level.SOON_EQUAL && late.compareAndSet(false, true)) {
+        if (level() != LockstepDatabaseProperties.Level.SOON_EQUAL && group.isFirst("late eviction")) {
             log.warn(
-                    "The cache {} was changed outside of the transaction that changed the database, so"
-                            + " other readers may have got the older value for a moment after the commit. Change"
-                            + " the database and the cache in one @Transactional method",
-                    name);
+                    "The cache {} was changed outside of a transaction of its database, so it evicts only after the commit. If the"
+                            + " process dies in between, the old value stays until it expires. If the rows are in another DataSource, set {}.data-source",
+                    name,
+                    group.property());
         }
     }
 

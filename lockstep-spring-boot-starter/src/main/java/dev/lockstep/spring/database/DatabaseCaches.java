@@ -4,23 +4,25 @@ import dev.lockstep.readthrough.CacheSpec;
 import dev.lockstep.readthrough.Changes;
 import dev.lockstep.readthrough.DatabaseException;
 import dev.lockstep.readthrough.ReadThrough;
-import dev.lockstep.spring.cache.NamedCaches;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Named;
+import dev.lockstep.spring.internal.AnnotatedNames;
+import dev.lockstep.spring.internal.CacheDefinition;
+import dev.lockstep.spring.internal.CacheNames;
+import dev.lockstep.spring.internal.DatabaseCacheFactory;
+import dev.lockstep.spring.internal.EffectiveSettings;
+import dev.lockstep.spring.internal.ExtendedManagers;
 import dev.lockstep.spring.internal.HealthDetails;
 import java.sql.SQLException;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.SmartInitializingSingleton;
@@ -29,11 +31,10 @@ import org.springframework.cache.Cache;
 import org.springframework.core.env.Environment;
 import org.springframework.dao.DataAccessException;
 import org.springframework.dao.DataAccessResourceFailureException;
-import org.springframework.data.redis.cache.RedisCacheManager;
-import org.springframework.util.function.SingletonSupplier;
 
-/** The database caches of an application, by name. */
-final class DatabaseCaches implements NamedCaches, HealthDetails, SmartInitializingSingleton, AutoCloseable {
+/** The database caches of an application. */
+final class DatabaseCaches
+        implements DatabaseCacheFactory, EffectiveSettings, HealthDetails, SmartInitializingSingleton, AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(DatabaseCaches.class);
 
@@ -45,89 +46,123 @@ final class DatabaseCaches implements NamedCaches, HealthDetails, SmartInitializ
     private final Environment environment;
     private final ValueSources sources;
     private final LockstepDatabaseProperties properties;
-    private final Map<String, DatabaseCache> caches = new LinkedHashMap<>();
+    private final ExtendedManagers managers;
+    private final Map<String, CacheGroup> groups = new LinkedHashMap<>();
     private volatile Set<String> unnamed = Set.of();
 
     DatabaseCaches(
-            ConfigurableListableBeanFactory beans, Environment environment, LockstepDatabaseProperties properties) {
+            ConfigurableListableBeanFactory beans,
+            Environment environment,
+            LockstepDatabaseProperties properties,
+            ExtendedManagers managers) {
         this.beans = beans;
         this.environment = environment;
-        sources = new ValueSources(beans, properties.follow());
         this.properties = properties;
-        properties.cache().forEach((name, wanted) -> {
-            Level level = wanted.database();
-            if (level != null) {
-                SingletonSupplier<KeyResolver> keys =
-                        SingletonSupplier.of(() -> new KeyResolver(name, wanted, manager()));
-                caches.put(
-                        name,
-                        new DatabaseCache(
-                                name,
-                                wanted.replicas(),
-                                keys::obtain,
-                                new CacheOpener(level, () -> open(name, wanted, level, keys.obtain()))));
+        this.managers = managers;
+        sources = new ValueSources(beans, properties.follow(), managers);
+        properties.cache().forEach((pattern, settings) -> {
+            if (settings.database() != null) {
+                groups.put(pattern, new CacheGroup(pattern, settings, managers, this::open));
             }
         });
     }
 
     @Override
-    public @Nullable Cache cache(String name) {
-        return caches.get(name);
+    public CacheNames names() {
+        return new CacheNames(groups.keySet());
     }
 
     @Override
-    public Collection<String> names() {
-        return caches.keySet();
+    public Cache create(String pattern, CacheDefinition definition) {
+        return new DatabaseCache(Objects.requireNonNull(groups.get(pattern)), definition);
+    }
+
+    @Override
+    public boolean hasCreated(Cache cache) {
+        return cache instanceof DatabaseCache;
+    }
+
+    @Override
+    public Map<String, String> caches() {
+        Map<String, String> caches = new LinkedHashMap<>();
+        groups.forEach((pattern, group) -> {
+            Named settings = group.settings;
+            String source = sources.nameOf(group);
+            caches.put(
+                    pattern,
+                    group.levelName()
+                            + (source == null ? "" : " on " + source)
+                            + (settings.follow().isEmpty() || settings.database() == Level.PREPARE
+                                    ? ""
+                                    : ", follows " + String.join(" ", settings.follow()))
+                            + (settings.rollout() ? ", rollout" : "")
+                            + (settings.fillOnPut() ? ", fill-on-put" : "")
+                            + (settings.strict() ? ", strict" : "")
+                            + (unnamed.contains(pattern) ? " (no annotation names it)" : ""));
+        });
+        return caches;
+    }
+
+    @Override
+    public Map<String, String> ineffectiveProperties() {
+        Map<String, String> ineffective = new LinkedHashMap<>();
+        properties.cache().forEach((pattern, settings) -> {
+            String property = CacheNames.property("lockstep.cache", pattern);
+            if (settings.database() == null) {
+                ineffective.put(property, property + ".database is not set");
+            } else if (settings.database() == Level.PREPARE
+                    && !settings.follow().isEmpty()) {
+                ineffective.put(property + ".follow", "the cache is on prepare");
+            }
+        });
+        return ineffective;
     }
 
     @Override
     public Map<String, String> details() {
         Map<String, String> details = new LinkedHashMap<>();
-        caches.forEach((name, cache) -> {
-            if (!Objects.requireNonNull(properties.cache().get(name)).follow().isEmpty()) {
+        groups.forEach((pattern, group) -> {
+            if (!group.settings.follow().isEmpty()) {
                 details.put(
-                        "cache " + name,
-                        (unnamed.contains(name) ? "no annotation names it; " : "") + cache.following());
+                        "cache " + pattern,
+                        (unnamed.contains(pattern) ? "no annotation names it; " : "") + group.following());
             }
         });
         return details;
     }
 
-    private CacheSpec<Object> spec(String name, Named wanted, Level level, PlainEntries plain) {
-        CacheSpec<Object> spec = CacheSpecs.of(name, level, plain, environment);
-        if (wanted.follow().isEmpty()) {
+    private CacheSpec<Object> spec(CacheGroup group) {
+        CacheSpec<Object> spec = CacheSpecs.of(group, managers.isAutoConfigured(), environment);
+        if (group.settings.follow().isEmpty() || group.opener.level() == Level.PREPARE) {
             return spec;
         }
-        if (level == Level.SOON_EQUAL) {
-            throw new IllegalStateException(
-                    property(name, wanted, level) + " needs never-older. Remove " + property(name, level));
-        }
-        if (level == Level.PREPARE) {
-            log.warn("{} takes no effect until you remove {}", property(name, wanted, level), property(name, level));
-            return spec;
+        if (group.opener.level() == Level.SOON_EQUAL) {
+            throw new IllegalStateException(group.mainSetting() + " needs never-older. Remove " + group.levelSetting());
         }
         try {
             return spec.follow(
-                    String.join(",", wanted.follow()), properties.follow().bound());
+                    String.join(",", group.settings.follow()),
+                    properties.follow().bound());
         } catch (IllegalArgumentException e) {
-            throw new IllegalStateException(property(name, wanted, level) + ": " + e.getMessage(), e);
+            throw new IllegalStateException(group.mainSetting() + ": " + e.getMessage(), e);
         }
     }
 
-    private CacheOpener.OpenCache open(String name, Named wanted, Level level, KeyResolver keys) {
+    private CacheOpener.OpenCache open(CacheGroup group) {
+        KeyResolver keys = group.rootKeys();
         try {
-            ValueSource source = sources.of(name, level, wanted.dataSource());
-            ReadThrough<Object, Object> values = values(source, keys, spec(name, wanted, level, keys.plain()));
-            if (level == Level.PREPARE) {
-                forget(name, values, keys);
+            ValueSource source = sources.of(group);
+            ReadThrough<Object, Object> values = values(source, keys, spec(group));
+            if (group.opener.level() == Level.PREPARE) {
+                forget(group.pattern, values, keys);
             }
             return new CacheOpener.OpenCache(values, source);
         } catch (DatabaseException e) {
             throw new IllegalStateException(
-                    property(name, wanted, level) + ": " + e.getMessage() + (e.isTableMissing() ? MIGRATION : ""), e);
+                    group.mainSetting() + ": " + e.getMessage() + (e.isTableMissing() ? MIGRATION : ""), e);
         } catch (SQLException e) {
             throw new DataAccessResourceFailureException(
-                    "The database of the cache " + name + " cannot be reached: " + e.getMessage(), e);
+                    "The database of the cache " + group.pattern + " cannot be reached: " + e.getMessage(), e);
         }
     }
 
@@ -171,72 +206,43 @@ final class DatabaseCaches implements NamedCaches, HealthDetails, SmartInitializ
         });
     }
 
-    private static String property(String name, Named wanted, Level level) {
-        return wanted.follow().isEmpty()
-                ? property(name, level)
-                : "lockstep.cache." + name + ".follow=" + String.join(",", wanted.follow());
-    }
-
-    static String property(String name, Level level) {
-        return "lockstep.cache." + name + ".database="
-                + level.name().toLowerCase(Locale.ROOT).replace('_', '-');
-    }
-
-    private RedisCacheManager manager() {
-        RedisCacheManager manager =
-                beans.getBeanProvider(RedisCacheManager.class).getIfAvailable();
-        if (manager == null) {
-            throw new IllegalStateException("lockstep.cache.*.database is set for " + String.join(", ", caches.keySet())
-                    + ", but this application has no caches in Redis. Expected a RedisCacheManager, which Spring Boot"
-                    + " makes with @EnableCaching and spring.cache.type=redis");
-        }
-        return manager;
-    }
-
     /** Visits the caches whose database can be reached. Called after all of the application was made. */
     void forEach(Consumer<ReadThrough<?, ?>> visitor) {
-        caches.forEach((name, cache) -> {
-            if (open(cache)) {
-                visitor.accept(cache.values());
-            }
-        });
+        groups.values().stream()
+                .filter(DatabaseCaches::tryOpen)
+                .forEach(group -> visitor.accept(group.opener.get().values()));
     }
 
     /** Opens all caches, after everything else was made, migrations of the database included. */
     @Override
     public void afterSingletonsInstantiated() {
         if (beans.containsBean("org.springframework.cache.config.internalCacheAspect")) {
-            throw new IllegalStateException("lockstep.cache.*.database is set for " + String.join(", ", caches.keySet())
+            throw new IllegalStateException("lockstep.cache.*.database is set for " + String.join(", ", groups.keySet())
                     + ", but @EnableCaching has mode = ASPECTJ. Expected AdviceMode.PROXY, its default");
         }
-        RedisCacheManager manager = manager();
-        caches.forEach((name, cache) -> {
-            if (manager.getCache(name) != cache) {
-                throw new IllegalStateException(property(name, cache.level())
-                        + ", but the application's CacheManager does not ask for this cache. Expected the one that Spring Boot"
-                        + " makes, and no lockstep.caching.enabled=false");
-            }
-        });
         openAll();
-        Set<String> annotated = AnnotatedNames.in(beans);
-        unnamed = caches.keySet().stream()
-                .filter(name -> !annotated.contains(name))
+        Set<String> annotated = AnnotatedNames.in(beans).keySet();
+        unnamed = groups.keySet().stream()
+                .filter(pattern ->
+                        annotated.stream().allMatch(name -> new CacheNames(List.of(pattern)).match(name, true) == null))
                 .collect(Collectors.toUnmodifiableSet());
-        for (String name : unnamed) {
-            log.warn(
-                    "lockstep.cache.{} is set, but no annotation names that cache. The annotations have {}. Check its spelling,"
-                            + " unless your code or a lazy bean asks for it",
-                    name,
-                    annotated);
+        for (CacheGroup group : groups.values()) {
+            if (unnamed.contains(group.pattern) && !group.settings.fillOnPut()) {
+                log.warn(
+                        "{} is set, but no annotation names that cache. The annotations have {}. Check its spelling,"
+                                + " unless your code or a lazy bean asks for it",
+                        group.property(),
+                        annotated);
+            }
         }
     }
 
     /** Tells what is wrong with all of them, so that one more start is enough. */
     private void openAll() {
         List<IllegalStateException> wrong = new ArrayList<>();
-        for (DatabaseCache cache : caches.values()) {
+        for (CacheGroup group : groups.values()) {
             try {
-                open(cache);
+                tryOpen(group);
             } catch (IllegalStateException e) {
                 wrong.add(e);
             }
@@ -250,9 +256,9 @@ final class DatabaseCaches implements NamedCaches, HealthDetails, SmartInitializ
         }
     }
 
-    private static boolean open(DatabaseCache cache) {
+    private static boolean tryOpen(CacheGroup group) {
         try {
-            cache.values();
+            group.opener.get();
             return true;
         } catch (DataAccessResourceFailureException e) {
             log.warn("{}. It is tried again with the next call", e.getMessage());

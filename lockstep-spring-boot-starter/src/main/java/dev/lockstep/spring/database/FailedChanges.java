@@ -1,8 +1,8 @@
 package dev.lockstep.spring.database;
 
+import dev.lockstep.spring.internal.CacheNames;
 import java.util.Collection;
 import java.util.Objects;
-import java.util.Set;
 import java.util.regex.Pattern;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -26,13 +26,13 @@ final class FailedChanges extends CacheAspectSupport {
     private static final Pattern RESULT = Pattern.compile("#\\s*result\\b");
 
     private final CacheAspectSupport usual;
-    private final Set<String> names;
+    private final CacheNames names;
 
     /**
      * @param usual Spring's interceptor, which evicts after a success
      * @param names of the caches beside a database; all others behave as Spring has it
      */
-    FailedChanges(CacheAspectSupport usual, BeanFactory beans, Set<String> names) {
+    FailedChanges(CacheAspectSupport usual, BeanFactory beans, CacheNames names) {
         this.usual = usual;
         this.names = names;
         setBeanFactory(beans);
@@ -91,7 +91,7 @@ final class FailedChanges extends CacheAspectSupport {
                 all = true; // it may need something that the method would have put into an argument
             }
             for (Cache cache : getCaches()) {
-                if (names.contains(cache.getName())) {
+                if (names.match(cache.getName(), true) != null) {
                     if (all) {
                         cache.clear();
                     } else if (key != null) {

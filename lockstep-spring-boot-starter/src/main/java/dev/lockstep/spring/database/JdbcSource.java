@@ -4,15 +4,13 @@ import dev.lockstep.readthrough.CachedDatabase;
 import dev.lockstep.readthrough.Changes;
 import dev.lockstep.readthrough.DatabaseException;
 import dev.lockstep.readthrough.PrimaryCheck;
-import java.lang.reflect.Field;
 import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
-import java.util.Set;
-import java.util.WeakHashMap;
+import java.util.Objects;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
@@ -21,12 +19,9 @@ import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.jdbc.datasource.ConnectionProxy;
 import org.springframework.jdbc.datasource.DataSourceUtils;
-import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
 import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
 import org.springframework.jdbc.datasource.init.ResourceDatabasePopulator;
-import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
-import org.springframework.util.ReflectionUtils;
 
 /** A database, reached by the connections that Spring's transactions use. */
 final class JdbcSource implements ValueSource {
@@ -34,15 +29,20 @@ final class JdbcSource implements ValueSource {
     /** Addresses whose driver sends what only reads to a replica: of MySQL and of MariaDB. */
     private static final Pattern ROUTED = Pattern.compile("^jdbc:[^/]*:(replication|load-?balance)");
 
+    final DataSourceRoutes routes;
+    final OpenConnections open = new OpenConnections();
+    final boolean inAutocommit;
+
     private final DataSource source;
     private final CachedDatabase caches;
     private final int isolation;
-    private final boolean inAutocommit;
-    private final boolean routed;
+    private final boolean driverRoutes;
+    private final String product;
+    private final String address;
+    private final @Nullable String catalog;
     private final boolean known;
     private final boolean jta;
-    private final ThreadLocal<Set<Connection>> unwatched =
-            ThreadLocal.withInitial(() -> Collections.newSetFromMap(new WeakHashMap<>(2)));
+    private final ExternalTransactions external = new ExternalTransactions(this);
 
     /** @param jta whether a connection may already be in a transaction when the pool hands it out */
     JdbcSource(DataSource source, CachedDatabase caches, boolean jta) throws SQLException {
@@ -50,10 +50,12 @@ final class JdbcSource implements ValueSource {
         this.source = source;
         this.caches = caches;
         known = isKnown(source);
+        routes = new DataSourceRoutes(source);
         try (Connection any = source.getConnection()) {
-            routed = isRouter(source)
-                    || ROUTED.matcher(String.valueOf(any.getMetaData().getURL()))
-                            .find();
+            address = addressOf(any);
+            driverRoutes = ROUTED.matcher(address).find();
+            product = any.getMetaData().getDatabaseProductName();
+            catalog = any.getCatalog();
             isolation = any.getTransactionIsolation();
             inAutocommit = any.getAutoCommit();
         }
@@ -94,7 +96,8 @@ final class JdbcSource implements ValueSource {
 
     @Override
     public @Nullable Object inUse() {
-        return TransactionSynchronizationManager.getResource(source) instanceof ConnectionHolder holder ? holder : null;
+        DataSource bound = routes.bound();
+        return bound == null ? null : TransactionSynchronizationManager.getResource(bound);
     }
 
     private boolean isInUse() {
@@ -115,15 +118,78 @@ final class JdbcSource implements ValueSource {
 
     @Override
     public boolean mayShow(PrimaryCheck check, boolean older) {
-        if (!isInUse()) {
+        DataSource bound = routes.bound();
+        if (bound == null) {
             return false;
         }
-        Connection connection = DataSourceUtils.getConnection(source);
+        Connection connection = DataSourceUtils.getConnection(bound);
         try {
-            return check.mayKeep(connection, older);
+            return mayKeep(check, connection, older);
         } finally {
-            DataSourceUtils.releaseConnection(connection, source);
+            DataSourceUtils.releaseConnection(connection, bound);
         }
+    }
+
+    @Override
+    public boolean mayKeep(PrimaryCheck check, Connection connection, boolean older) {
+        return !isOtherProduct(connection) && check.mayKeep(connection, older);
+    }
+
+    /** Lockstep's queries would fail there, which may abort the application's transaction. */
+    private boolean isOtherProduct(Connection connection) {
+        try {
+            return routes.hasRouter()
+                    && !product.equals(connection.getMetaData().getDatabaseProductName());
+        } catch (SQLException e) {
+            return false; // it is broken, and its user will be told
+        }
+    }
+
+    @Override
+    public boolean isDefaultSchema(Connection connection) {
+        try {
+            return Objects.equals(catalog, connection.getCatalog());
+        } catch (SQLException e) {
+            return false;
+        }
+    }
+
+    /** The URL without its options. */
+    private static String addressOf(Connection connection) throws SQLException {
+        return String.valueOf(connection.getMetaData().getURL()).split("\\?", 2)[0];
+    }
+
+    /** Takes a connection of an unrelated DataSource. A second pool for the same URL counts as unseen. */
+    Connection handOutUnrelated(Pool pool) throws Throwable {
+        Connection connection = pool.take();
+        eachLoad(load -> {
+            try {
+                if (!isProxyOfSpring(connection) && address.equals(addressOf(connection))) {
+                    load.usesUnwatched();
+                    return;
+                }
+            } catch (SQLException e) {
+                // It is broken, and its user will be told.
+            }
+            load.usesOtherDatabase();
+        });
+        return connection;
+    }
+
+    @Override
+    public boolean isInUnrelatedTransaction() {
+        return TransactionSynchronizationManager.isActualTransactionActive()
+                && !isInUse()
+                && TransactionSynchronizationManager.getResourceMap().values().stream()
+                        .anyMatch(ConnectionHolder.class::isInstance);
+    }
+
+    private void eachLoad(Consumer<PendingLoad> action) {
+        CachedCall.eachLoad(load -> {
+            if (load.source == this) {
+                action.accept(load);
+            }
+        });
     }
 
     /** Takes a connection from a pool, and may throw what that does. */
@@ -137,18 +203,25 @@ final class JdbcSource implements ValueSource {
      */
     Connection handOut(Pool pool) throws Throwable {
         PrimaryCheck check = check();
+        List<Connection> before = open.all();
         while (true) {
             Connection connection = pool.take();
             // A proxy of Spring is not the pool's own anyway, and to ask a lazy one now would make it connect.
             if (isProxyOfSpring(connection)) {
-                return WatchedConnection.of(connection, this);
+                return WatchedConnection.of(connection, this, false);
             }
-            if (!mayAsk() || !check.discards(connection)) {
-                if (CachedCall.isLoading() || check.isBehindProxy()) {
-                    return WatchedConnection.of(connection, this);
-                }
-                stillOpen().add(connection);
+            boolean enlisted = !jta
+                    && (inAutocommit || before.contains(connection))
+                    && OpenConnections.isInTransaction(connection);
+            if (isOtherProduct(connection)) {
+                eachLoad(PendingLoad::usesOtherDatabase);
+                open.add(connection, false, enlisted);
                 return connection;
+            }
+            if (enlisted || !mayAsk() || !check.discards(connection)) {
+                boolean watched = CachedCall.isLoading() || check.isBehindProxy();
+                open.add(connection, watched, enlisted);
+                return watched ? WatchedConnection.of(connection, this, enlisted) : connection;
             }
         }
     }
@@ -159,11 +232,7 @@ final class JdbcSource implements ValueSource {
      */
     void takeBack(Connection connection) {
         if (!TransactionSynchronizationManager.isActualTransactionActive() && check().discards(connection)) {
-            CachedCall.eachLoad(load -> {
-                if (load.source == this) {
-                    load.connections.wasDiscarded();
-                }
-            });
+            eachLoad(load -> load.connections.wasDiscarded());
         }
     }
 
@@ -175,17 +244,13 @@ final class JdbcSource implements ValueSource {
     /** That of the innermost load that needs the primary, or else that of any load. */
     private PrimaryCheck check() {
         List<LoadConnections> loads = new ArrayList<>(1);
-        CachedCall.eachLoad(load -> {
-            if (load.source == this) {
-                loads.add(load.connections);
-            }
-        });
+        eachLoad(load -> loads.add(load.connections));
         for (LoadConnections load : loads) {
             if (load.strict) {
                 return load.check;
             }
         }
-        return loads.isEmpty() ? caches.checkConnections(routed) : loads.get(0).check;
+        return loads.isEmpty() ? caches.checkConnections(hasOtherServers()) : loads.get(0).check;
     }
 
     private static boolean isProxyOfSpring(Connection connection) {
@@ -198,22 +263,7 @@ final class JdbcSource implements ValueSource {
 
     @Override
     public List<Connection> unwatched() {
-        return List.copyOf(stillOpen());
-    }
-
-    private Set<Connection> stillOpen() {
-        Set<Connection> taken = unwatched.get();
-        taken.removeIf(JdbcSource::isClosed);
-        return taken;
-    }
-
-    private static boolean isClosed(Connection connection) {
-        try {
-            // A pool that evicts a connection closes only the driver's.
-            return connection.isClosed() || connection.unwrap(Connection.class).isClosed();
-        } catch (SQLException e) {
-            return true;
-        }
+        return open.unwatched();
     }
 
     @Override
@@ -223,48 +273,51 @@ final class JdbcSource implements ValueSource {
 
     @Override
     public boolean hasOtherServers() {
-        return routed;
-    }
-
-    private static boolean isRouter(DataSource source) {
-        try {
-            return source.isWrapperFor(AbstractRoutingDataSource.class)
-                    || (source.isWrapperFor(LazyConnectionDataSourceProxy.class)
-                            && readsElsewhere(source.unwrap(LazyConnectionDataSourceProxy.class)));
-        } catch (SQLException e) {
-            return true;
-        }
-    }
-
-    /** Reads a field, since the proxy has no getter for it. */
-    private static boolean readsElsewhere(LazyConnectionDataSourceProxy proxy) {
-        Field field = ReflectionUtils.findField(LazyConnectionDataSourceProxy.class, "readOnlyDataSource");
-        if (field == null) {
-            return true;
-        }
-        ReflectionUtils.makeAccessible(field);
-        return ReflectionUtils.getField(field, proxy) != null;
+        return driverRoutes || routes.hasRouter();
     }
 
     @Override
     public boolean beforeCommit(Changes changes) throws SQLException {
-        if (!isInUse()) {
+        DataSource bound = routes.bound();
+        if (bound == null) {
             return false;
         }
-        Connection connection = DataSourceUtils.getConnection(source);
+        Connection connection = DataSourceUtils.getConnection(bound);
         try {
-            if (connection.getAutoCommit() || connection.isReadOnly()) {
-                return false;
-            }
-            changes.beforeCommit(connection);
-            return true;
+            return lock(connection, changes);
         } finally {
-            DataSourceUtils.releaseConnection(connection, source);
+            DataSourceUtils.releaseConnection(connection, bound);
         }
+    }
+
+    /** Returns false if this connection has no transaction that could hold the locks of the changes. */
+    boolean lock(Connection connection, Changes changes) throws SQLException {
+        if (connection.getAutoCommit() || connection.isReadOnly() || isRoutedElsewhere(connection)) {
+            return false;
+        }
+        changes.beforeCommit(connection);
+        return true;
+    }
+
+    private boolean isRoutedElsewhere(Connection connection) {
+        if (!routes.hasRouter() || !known) {
+            return false;
+        }
+        PrimaryCheck check = caches.checkConnections(true);
+        return isOtherProduct(connection)
+                || (!check.isKnownAtPrimary(connection)
+                        && !check.mayKeep(connection, false)
+                        && check.outcome() == PrimaryCheck.Outcome.CHOSEN_REPLICA);
+    }
+
+    @Override
+    public boolean evictInExternalTransaction(DatabaseCache cache, Eviction eviction) {
+        return external.evict(cache, eviction);
     }
 
     @Override
     public void close() {
+        external.close();
         caches.close();
     }
 }

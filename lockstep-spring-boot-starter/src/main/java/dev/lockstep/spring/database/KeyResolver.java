@@ -1,9 +1,12 @@
 package dev.lockstep.spring.database;
 
 import dev.lockstep.readthrough.Namespace;
+import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.KeyLayout;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Named;
+import dev.lockstep.spring.internal.CacheDefinition;
+import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.DeferredEvictions;
 import dev.lockstep.spring.internal.PinnedKeyCache;
 import java.nio.charset.StandardCharsets;
@@ -18,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.cache.Cache;
-import org.springframework.data.redis.cache.RedisCacheManager;
+import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
 
 /**
  * Maps each call of a database cache to a {@link Namespace}, by the prefix and the key serializer of Spring's configuration.
@@ -37,43 +40,72 @@ final class KeyResolver {
 
     private final PlainEntries plain;
     private final @Nullable Cache ordinary;
+    private final DeferredEvictions plainEvictions;
+    private final String stem;
+
+    /** Tells apart equal keys that Spring would store on different servers. */
+    private final String serverVariant;
+
     private final KeyLayout layout;
     private final List<KeyLayout> evictedLayouts;
     private final boolean evictsPlain;
+    private final boolean clearsPlain;
+    private final boolean hasRootFormat;
     private final boolean follows;
     private final boolean followsColumn;
     private final String startupPrefix;
+    private final String cacheName;
     private final String separateStartupNamespace;
     private final String defaultNamespace;
 
     /** The parent through which all other prefixes than that of the start are cleared. */
     private final String allPrefixes;
 
-    private final AtomicBoolean serializerLogged = new AtomicBoolean();
+    private final AtomicBoolean serializerLogged;
     private final AtomicBoolean unfollowedLogged;
 
-    KeyResolver(String name, Named settings, RedisCacheManager manager) {
-        plain = PlainEntries.of(name, manager);
-        ordinary = settings.database() == Level.PREPARE ? PlainEntries.asBefore(name, manager) : null;
+    /** @param root the resolver that the group's ReadThrough was opened with; null if this is that one */
+    KeyResolver(CacheGroup group, CacheDefinition definition, String serverVariant, @Nullable KeyResolver root) {
+        String name = group.rootName();
+        Named settings = group.settings;
+        boolean prepares = settings.database() == Level.PREPARE;
+        this.serverVariant = serverVariant;
+        stem = CacheNames.withoutOptions(CacheNames.stem(group.pattern));
+        plain = new PlainEntries(definition);
+        plainEvictions = prepares ? definition.ordinary().get() : plain;
+        Cache springs =
+                definition.isTransactionAware() ? new TransactionAwareCacheDecorator(plainEvictions) : plainEvictions;
+        ordinary = prepares ? springs : null;
+        hasRootFormat = root == null
+                || root.plain.getCacheConfiguration().getValueSerializationPair()
+                        == definition.configuration().getValueSerializationPair();
         layout = settings.keyLayout();
         evictsPlain = ordinary != null || settings.rollout();
+        // Spring's pattern for role: also clears role:1:, which an exact name leaves an ordinary cache.
+        clearsPlain = evictsPlain || (definition.hasComputedNames() && !CacheNames.hasWildcard(group.pattern));
         evictedLayouts = evictsPlain || settings.layoutRollout() ? List.of(KeyLayout.values()) : List.of(layout);
         follows = ordinary == null && !settings.follow().isEmpty();
         followsColumn = follows && String.join(",", settings.follow()).matches("(?s).*\\(\\s*[^*\\s].*");
-        unfollowedLogged = new AtomicBoolean(!followsColumn);
-        startupPrefix = orElse(plain::prefix, name + "::");
-        separateStartupNamespace =
-                orElse(() -> nameOf(startupPrefix, KeyLayout.SEPARATE), cacheName() + SEPARATE_SUFFIX);
+        unfollowedLogged = root != null ? root.unfollowedLogged : new AtomicBoolean(!followsColumn);
+        serializerLogged = root != null ? root.serializerLogged : new AtomicBoolean();
+        startupPrefix = root != null ? root.startupPrefix : orElse(plain::prefix, name + "::");
+        cacheName = root != null ? root.cacheName : nameOf(startupPrefix, KeyLayout.SHARED);
+        separateStartupNamespace = root != null
+                ? root.separateStartupNamespace
+                : orElse(() -> nameOf(startupPrefix, KeyLayout.SEPARATE), cacheName + SEPARATE_SUFFIX);
         defaultNamespace = startupNamespace(layout);
         allPrefixes = name + ":~all";
-        if (settings.rollout() && layout == KeyLayout.SHARED && startupPrefix.equals(cacheName() + ":")) {
+        if (root == null
+                && settings.rollout()
+                && layout == KeyLayout.SHARED
+                && startupPrefix.equals(cacheName() + ":")) {
             log.warn(
                     "With the prefix {}, the database cache {} has the same Redis keys as Spring's own cache. Pods on prepare replace"
                             + " its entries, and pods without Lockstep or with an earlier release fail on them. Set"
-                            + " lockstep.cache.{}.key-layout=separate once all pods run this release with prepare or rollout=true",
+                            + " {}.key-layout=separate once all pods run this release with prepare or rollout=true",
                     startupPrefix,
-                    name,
-                    name);
+                    group.pattern,
+                    group.property());
         }
     }
 
@@ -98,7 +130,12 @@ final class KeyResolver {
 
     /** The cache's name in meters and messages. */
     String cacheName() {
-        return nameOf(startupPrefix, KeyLayout.SHARED);
+        return cacheName;
+    }
+
+    /** A view of the group's cache that reads and writes values in this cache's format. */
+    ReadThrough<Object, Object> view(ReadThrough<Object, Object> values, Namespace namespace) {
+        return hasRootFormat ? values.in(namespace) : values.in(namespace, plain);
     }
 
     /** The only namespace in which a follower deletes keys. */
@@ -145,7 +182,8 @@ final class KeyResolver {
                             + " live at most lockstep.follow.bound",
                     plain.getName());
         }
-        return new ResolvedKey(new Namespace(name, variantOf(prefix, key, text), parents, !converted), key, text);
+        return new ResolvedKey(
+                new Namespace(name, serverVariant + variantOf(prefix, key, text), parents, !converted), key, text);
     }
 
     /** As {@link #resolve} would tell, but false on a thread that cannot compute the key. */
@@ -165,15 +203,17 @@ final class KeyResolver {
         if (key == null && matchesOtherPrefixes(prefix)) {
             namespaces.addAll(evictionOfAllPrefixes().namespaces());
         }
-        DeferredEvictions springs = ordinary instanceof DeferredEvictions own ? own : plain;
+        // At the commit, the application's writer may no longer know the tenant.
+        DeferredEvictions springs = plain.writerRewrites(prefix) ? plain : plainEvictions;
+        boolean isPattern = key != null && plain.mayBePattern(key);
         return new Eviction(
                 namespaces,
-                key == null || StructuredKey.hasManyTexts(key)
+                key == null || isPattern || StructuredKey.hasManyTexts(key)
                         ? null
                         : evictedLayouts.stream()
                                 .map(one -> StructuredKey.of(key, textOf(prefix, key, one)))
                                 .toList(),
-                evictsPlain ? springs.prepareEviction(key) : null);
+                (key == null ? clearsPlain : evictsPlain) ? springs.prepareEviction(isPattern ? null : key) : null);
     }
 
     /** The separate layout also takes the key serializer's spelling, so that keys which it folds to one case evict each other. */
@@ -222,7 +262,7 @@ final class KeyResolver {
                 && !serializerLogged.get()
                 && !serializerLogged.getAndSet(true)) {
             log.info(
-                    "The cache {} has its own key serializer. If that adds a tenant, tenants replace each other's entries, and get"
+                    "The cache {} has its own key serializer or writer. If that adds a tenant, tenants replace each other's entries, and get"
                             + " fewer hits. Then move the cache to lockstep.cache.{}.key-layout=separate, by a rollout with layout-rollout=true",
                     plain.getName(),
                     plain.getName());
@@ -262,7 +302,7 @@ final class KeyResolver {
         for (int end = 1; end < prefix.length(); end++) {
             if (isDelimiter(prefix.charAt(end - 1)) && !isDelimiter(prefix.charAt(end))) {
                 String shorter = prefix.substring(0, end);
-                if (shorter.contains(plain.getName()) && !startupPrefix.startsWith(shorter)) {
+                if (shorter.contains(stem) && !startupPrefix.startsWith(shorter)) {
                     parents.add(nameOf(shorter, layout));
                 }
             }

@@ -104,11 +104,11 @@ final class LoadConnections {
         if ((discarded || outcome == PrimaryCheck.Outcome.NO_PRIMARY)
                 && !routed
                 && !inCallersTransaction
-                && !cache.acceptsReplicas) {
+                && !cache.group.settings.replicas()) {
             throw new DataAccessResourceFailureException("A value of the cache " + cache.getName()
                     + " was loaded from a replica or a former primary, and may be old. Expected the primary, but no connection"
-                    + " to it can be had. During a switchover, try again. Otherwise let the DataSource lead to a server that takes writes, or accept old values by lockstep.cache."
-                    + cache.getName() + ".replicas=true");
+                    + " to it can be had. During a switchover, try again. Otherwise let the DataSource lead to a server that takes writes, or accept old values by "
+                    + cache.group.property() + ".replicas=true");
         }
         if (discarded || (outcome != PrimaryCheck.Outcome.PRIMARY && !(unsure && failed))) {
             cache.values().answeredByReplica();

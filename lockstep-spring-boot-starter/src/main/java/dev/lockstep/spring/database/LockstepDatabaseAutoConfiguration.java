@@ -4,6 +4,8 @@ import dev.lockstep.readthrough.ReadThroughMeters;
 import dev.lockstep.spring.LockstepAutoConfiguration;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Named;
+import dev.lockstep.spring.internal.CacheNames;
+import dev.lockstep.spring.internal.ExtendedManagers;
 import dev.lockstep.spring.internal.ForeignVariables;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.Map;
@@ -83,8 +85,11 @@ public class LockstepDatabaseAutoConfiguration {
 
         @Bean(ValueSources.BEAN)
         DatabaseCaches databaseCaches(
-                ConfigurableListableBeanFactory beans, Environment environment, LockstepDatabaseProperties properties) {
-            return new DatabaseCaches(beans, environment, properties);
+                ConfigurableListableBeanFactory beans,
+                Environment environment,
+                LockstepDatabaseProperties properties,
+                ExtendedManagers managers) {
+            return new DatabaseCaches(beans, environment, properties, managers);
         }
 
         @Bean
@@ -104,7 +109,7 @@ public class LockstepDatabaseAutoConfiguration {
                     operations,
                     transactions,
                     attributes,
-                    caches(environment, any -> true),
+                    new CacheNames(caches(environment, any -> true)),
                     caches(environment, level -> level != Level.SOON_EQUAL));
         }
     }

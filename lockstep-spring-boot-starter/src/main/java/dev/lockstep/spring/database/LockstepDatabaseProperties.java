@@ -12,7 +12,7 @@ import org.springframework.util.unit.DataSize;
 /**
  * Caches beside a database.
  *
- * @param cache Settings of single caches, by their names.
+ * @param cache Settings of single caches, by their names or by patterns such as role:*.
  * @param database What all caches beside a database have in common.
  * @param follow How caches follow the database's log.
  */
@@ -60,12 +60,14 @@ public record LockstepDatabaseProperties(
      * A cache.
      *
      * @param database How far it agrees with the database that its values come from. If not set, it knows of none.
-     * @param dataSource Name of the DataSource bean that its values come from, if there are several.
+     * @param dataSource Name of the DataSource bean that its values come from. If not set, the only or the primary one.
      * @param rollout Whether processes may still run in which the cache is on "prepare".
      * @param replicas Whether a never-older cache returns a replica's answer if no primary can be had, instead of throwing.
      * @param follow The tables whose changes it learns from the database's log, such as product(id) or currency(*). Implies never-older.
      * @param keyLayout Where its values are in Redis. Change it only while all processes evict both layouts.
      * @param layoutRollout Whether it evicts both key layouts, as it also does on "prepare" and with rollout=true.
+     * @param fillOnPut Whether Cache.put stores a value that its thread has loaded after a miss of Cache.get, instead of evicting.
+     * @param strict Whether a value is cached only if Lockstep saw its load, in the DataSource's default schema.
      */
     public record Named(
             @Nullable Level database,
@@ -74,7 +76,9 @@ public record LockstepDatabaseProperties(
             @DefaultValue("false") boolean replicas,
             @DefaultValue List<String> follow,
             @DefaultValue("shared") KeyLayout keyLayout,
-            @DefaultValue("false") boolean layoutRollout) {
+            @DefaultValue("false") boolean layoutRollout,
+            @DefaultValue("false") boolean fillOnPut,
+            @DefaultValue("false") boolean strict) {
 
         @ConstructorBinding
         public Named {
@@ -89,7 +93,7 @@ public record LockstepDatabaseProperties(
                 boolean rollout,
                 boolean replicas,
                 List<String> follow) {
-            this(database, dataSource, rollout, replicas, follow, KeyLayout.SHARED, false);
+            this(database, dataSource, rollout, replicas, follow, KeyLayout.SHARED, false, false, false);
         }
 
         /** Follows no table. */

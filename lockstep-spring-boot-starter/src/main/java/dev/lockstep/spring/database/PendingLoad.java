@@ -6,11 +6,16 @@ import java.util.Collections;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** A value that a method of the application is loading, and any right to keep it for others. Belongs to one thread at a time. */
 final class PendingLoad {
+
+    private static final Logger log = LoggerFactory.getLogger(PendingLoad.class);
 
     final DatabaseCache cache;
     final ResolvedKey key;
@@ -22,6 +27,13 @@ final class PendingLoad {
     private final boolean apart;
     private final Set<Connection> unasked = Collections.newSetFromMap(new IdentityHashMap<>(2));
     private final List<Connection> unwatched;
+
+    /** The connections that were in a transaction when the load got them. */
+    private final Set<Connection> enlisted = Collections.newSetFromMap(new IdentityHashMap<>(2));
+
+    private boolean tookUnwatched;
+    private volatile boolean isQuerying;
+    private final AtomicInteger queries = new AtomicInteger();
     private boolean asked;
     private boolean wasApart;
     private boolean doubtful;
@@ -46,19 +58,79 @@ final class PendingLoad {
         unwatched = isInTransaction() ? List.of() : source.unwatched();
     }
 
+    boolean isFor(DatabaseCache other, ResolvedKey otherKey) {
+        return cache.group == other.group && key.isSameEntry(otherKey);
+    }
+
     /** Whether it is certain before the load that the value will not be kept. */
     boolean isInVain() {
         return older && !apart && !source.mayShow(connections.check, true);
     }
 
     /** Records a statement's connection. That of a transaction is checked at its commit or the method's end. */
-    void uses(ValueSource of, Connection used) {
+    void uses(ValueSource of, Connection used, boolean isEnlisted) {
         if (of == source) {
+            queries.incrementAndGet();
+            isQuerying = true;
             connections.prepare(used);
-            if (!isInTransaction()) {
+            doubtful |= cache.group.settings.strict() && !source.isDefaultSchema(used);
+            if (isEnlisted) {
+                enlisted.add(used);
+            }
+            if (isEnlisted || !isInTransaction()) {
                 unasked.add(used);
             }
         }
+    }
+
+    /** Records a connection whose statements cannot be seen. */
+    void usesUnwatched() {
+        tookUnwatched = true;
+        doubtful |= cache.group.settings.strict();
+    }
+
+    /** The locks of a never-older cache do not cover another database. A soon-equal cache needs none. */
+    void usesOtherDatabase() {
+        usesUnwatched();
+        if (cache.isNeverOlder()) {
+            doubtful = true;
+            if (cache.group.isFirst("other database")) {
+                log.warn(
+                        "A value of the cache {} is not cached, since its load used another database than the cache's."
+                                + " If its rows are there, name that DataSource in {}.data-source",
+                        cache.getName(),
+                        cache.group.property());
+            }
+        }
+    }
+
+    /** How many statements were seen. Any thread may ask. */
+    int queries() {
+        return queries.get();
+    }
+
+    /** Whether the load holds the connection of its last statement. Any thread may ask. */
+    boolean isQuerying() {
+        return isQuerying;
+    }
+
+    /** Whether all its statements were seen, at least one, and showed what is committed. Call it after the last. */
+    boolean isFullySeen() {
+        if (queries() == 0 || tookUnwatched || !unwatched.isEmpty()) {
+            return false;
+        }
+        mayKeep = isPublic();
+        connections.releaseAll();
+        return mayKeep;
+    }
+
+    boolean hasClaim() {
+        return lookup.mayFill();
+    }
+
+    /** As {@link #giveUp}, from another thread than the load's. */
+    void releaseClaim() {
+        lookup.close();
     }
 
     private boolean isInTransaction() {
@@ -67,9 +139,10 @@ final class PendingLoad {
 
     /** Checks which server answered the method, just before this connection goes back to its pool. */
     void leaves(Connection used) {
+        isQuerying = false;
         if (unasked.remove(used)) {
             asked = true;
-            doubtful |= !connections.check.mayKeep(used, false);
+            doubtful |= !source.mayKeep(connections.check, used, enlisted.contains(used));
         }
         connections.release(used);
     }
@@ -103,6 +176,7 @@ final class PendingLoad {
         connections.restart();
         mayKeep = null;
         unasked.clear();
+        enlisted.clear();
         asked = false;
         wasApart = false;
         doubtful = false;
@@ -118,7 +192,7 @@ final class PendingLoad {
         List.copyOf(unasked).forEach(this::leaves);
         boolean shown = apart ? wasApart : mayShow();
         for (Connection held : unwatched) {
-            shown &= mayShowUnwatched(held);
+            shown &= enlisted.contains(held) || mayShowUnwatched(held);
         }
         return shown && !doubtful;
     }
@@ -129,19 +203,36 @@ final class PendingLoad {
      */
     private boolean mayShowUnwatched(Connection held) {
         if (!asked) {
-            return connections.check.mayKeep(held, false);
+            return source.mayKeep(connections.check, held, OpenConnections.isInTransaction(held));
         }
         connections.askIfDoubtful(held);
-        return !source.hasOtherServers() && mayShowUnseen();
+        return !source.hasOtherServers() && source.caches().mayKeepWhatWasReadByAnyConnection();
     }
 
     private boolean mayShow() {
         boolean held = older || (source.canBeAsked() && source.inUse() != null);
-        return held ? source.mayShow(connections.check, older) : asked || mayShowUnseen();
+        if (held) {
+            return source.mayShow(connections.check, older);
+        }
+        if (asked) {
+            return true;
+        }
+        return !doubtful
+                && !source.isInUnrelatedTransaction()
+                && (unwatched.isEmpty() ? mayShowUnseen() : source.caches().mayKeepWhatWasReadByAnyConnection());
     }
 
     private boolean mayShowUnseen() {
-        return source.caches().mayKeepWhatWasReadByAnyConnection();
+        boolean strict = cache.group.settings.strict();
+        if ((strict || source.canBeAsked()) && cache.group.isFirst("unseen load")) {
+            log.warn(
+                    "Lockstep saw no query in a load of the cache {}, so it cannot tell whether the value is current. {} {}.strict=true."
+                            + " To have a load checked, query on the calling thread, by JdbcTemplate, JPA, MyBatis or in a @Transactional method",
+                    cache.getName(),
+                    strict ? "Such values are not cached, because of" : "Such values are cached, unless you set",
+                    cache.group.property());
+        }
+        return !strict && source.caches().mayKeepWhatWasReadByAnyConnection();
     }
 
     /** The method has finished on another thread, whose transactions were not watched. */

@@ -1,61 +1,32 @@
 package dev.lockstep.spring.database;
 
 import dev.lockstep.readthrough.ValueCodec;
+import dev.lockstep.spring.internal.CacheDefinition;
 import dev.lockstep.spring.internal.DeferredEvictions;
 import dev.lockstep.spring.internal.Expiries;
 import dev.lockstep.spring.internal.ImmutableTypes;
 import dev.lockstep.spring.internal.PinnedKeyCache;
-import java.lang.reflect.Method;
+import dev.lockstep.spring.internal.WriterProbe;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.Map;
+import java.util.Arrays;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.springframework.cache.Cache;
 import org.springframework.data.redis.cache.RedisCache;
-import org.springframework.data.redis.cache.RedisCacheConfiguration;
-import org.springframework.data.redis.cache.RedisCacheManager;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.data.redis.util.ByteUtils;
-import org.springframework.util.ReflectionUtils;
 
 /** The entries that Spring's own cache of the same name has in Redis, and how that one writes keys and values. */
 final class PlainEntries extends RedisCache implements ValueCodec<Object>, DeferredEvictions {
 
-    private static final Duration MAX_EXPIRY = Duration.ofDays(365);
+    static final Duration MAX_EXPIRY = Duration.ofDays(365);
 
-    private PlainEntries(String name, RedisCacheWriter writer, RedisCacheConfiguration configuration) {
-        super(name, writer, configuration);
-    }
+    private final @Nullable WriterProbe probe;
 
-    static PlainEntries of(String name, RedisCacheManager caches) {
-        return new PlainEntries(name, (RedisCacheWriter) invoke(caches, "getCacheWriter"), configuration(name, caches));
-    }
-
-    /** The cache that the application would have without Lockstep's. */
-    static Cache asBefore(String name, RedisCacheManager caches) {
-        return (Cache) invoke(caches, "createRedisCache", name, configuration(name, caches));
-    }
-
-    private static RedisCacheConfiguration configuration(String name, RedisCacheManager caches) {
-        Object own = ((Map<?, ?>) invoke(caches, "getInitialCacheConfiguration")).get(name);
-        return (RedisCacheConfiguration) (own == null ? invoke(caches, "getDefaultCacheConfiguration") : own);
-    }
-
-    /** Calls a protected method of the manager. */
-    private static Object invoke(RedisCacheManager caches, String name, Object... arguments) {
-        Class<?>[] types =
-                arguments.length == 0 ? new Class<?>[0] : new Class<?>[] {String.class, RedisCacheConfiguration.class};
-        Method method = ReflectionUtils.findMethod(caches.getClass(), name, types);
-        Object answer = null;
-        if (method != null) {
-            ReflectionUtils.makeAccessible(method);
-            answer = ReflectionUtils.invokeMethod(method, caches, arguments);
-        }
-        if (answer == null) {
-            throw new IllegalStateException(
-                    "This release of Spring Data Redis has a RedisCacheManager without " + name);
-        }
-        return answer;
+    PlainEntries(CacheDefinition definition) {
+        super(definition.name(), definition.writer(), definition.configuration());
+        probe = definition.probe();
     }
 
     /** The text by which all processes know a key. */
@@ -68,8 +39,23 @@ final class PlainEntries extends RedisCache implements ValueCodec<Object>, Defer
         return createCacheKey("");
     }
 
+    /** Includes what the application's own writer adds, such as a tenant. */
     byte[] redisKeyOf(String prefixedKey) {
-        return serializeCacheKey(prefixedKey);
+        byte[] key = serializeCacheKey(prefixedKey);
+        return probe == null ? key : Objects.requireNonNullElse(probe.redisKey(key), key);
+    }
+
+    boolean writerRewrites(String prefix) {
+        return probe != null && !Arrays.equals(redisKeyOf(prefix), serializeCacheKey(prefix));
+    }
+
+    /** An application's own writer may take a star in an evicted key for a wildcard. */
+    boolean mayBePattern(Object key) {
+        return probe != null && textOf(key).contains("*");
+    }
+
+    boolean hasSameEncoding(@Nullable Object one, @Nullable Object other) {
+        return one == null || other == null ? one == other : Arrays.equals(encode(one), encode(decode(encode(other))));
     }
 
     Duration expiryOf(Object key, @Nullable Object value, boolean synchronizedLoad) {

@@ -93,7 +93,7 @@ final class TransactionChanges implements TransactionSynchronization {
                 if (told.contains(source)) {
                     all.afterCommit();
                 } else {
-                    all.afterwards();
+                    all.committed();
                 }
             } catch (RuntimeException e) {
                 log.error("The eviction after a commit failed: {} may show older values until they expire", all, e);

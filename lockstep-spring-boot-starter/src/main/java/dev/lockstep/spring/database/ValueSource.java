@@ -40,6 +40,25 @@ interface ValueSource extends AutoCloseable {
      */
     boolean mayShow(PrimaryCheck check, boolean older);
 
+    /** As {@link #mayShow}, for a connection that Spring has not bound. */
+    default boolean mayKeep(PrimaryCheck check, Connection connection, boolean older) {
+        return check.mayKeep(connection, older);
+    }
+
+    default boolean isDefaultSchema(Connection connection) {
+        return true;
+    }
+
+    /** Whether this thread is in a transaction of another DataSource only. */
+    default boolean isInUnrelatedTransaction() {
+        return false;
+    }
+
+    /** See {@link ExternalTransactions#evict}. */
+    default boolean evictInExternalTransaction(DatabaseCache cache, Eviction eviction) {
+        return false;
+    }
+
     /** Whether the database can say which server answers. A cache that is soon-equal also works beside those that cannot. */
     boolean canBeAsked();
 

@@ -1,9 +1,10 @@
 package dev.lockstep.spring.internal;
 
 import org.jspecify.annotations.Nullable;
+import org.springframework.cache.Cache;
 
 /** A cache that can compute a Redis key now and evict it later, when the thread may serve another tenant. */
-public interface DeferredEvictions {
+public interface DeferredEvictions extends Cache {
 
     /**
      * Equal for equal keys, so that a transaction can run repeated evictions once.

@@ -172,7 +172,7 @@ class EmptyingIT {
                                 application.getBean(RedisConnectionFactory.class), own))
                         .build();
                 CacheManager caches = (CacheManager) application
-                        .getBean(CacheManagerReplacer.class)
+                        .getBean(CacheManagerPostProcessor.class)
                         .postProcessBeforeInitialization(springs, "cacheManager");
                 Cache prices = caches.getCache("prices");
                 prices.put("apple", "old");
@@ -333,9 +333,12 @@ class EmptyingIT {
                     .run(application -> {
                         Cache prices = cache(application, "prices");
                         awaitUse(prices);
-                        NearValues near = ((LockstepCaches) application.getBean(CacheManager.class))
-                                .near()
-                                .get("prices");
+                        NearValues near = application
+                                .getBean(CacheManagerPostProcessor.class)
+                                .features()
+                                .nearCaches("prices")
+                                .findAny()
+                                .orElseThrow();
                         for (String tenant : List.of("a", "b")) {
                             Tenant.run(tenant, () -> prices.put("apple", "old"));
                             long before = near.hits();

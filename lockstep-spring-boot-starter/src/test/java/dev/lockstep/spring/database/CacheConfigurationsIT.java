@@ -19,6 +19,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -29,15 +30,18 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.springframework.boot.autoconfigure.cache.RedisCacheManagerBuilderCustomizer;
+import org.springframework.cache.Cache;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.annotation.CacheConfig;
 import org.springframework.cache.annotation.CacheEvict;
 import org.springframework.cache.annotation.CachePut;
 import org.springframework.cache.annotation.Cacheable;
+import org.springframework.cache.interceptor.CacheOperationInvocationContext;
 import org.springframework.cache.interceptor.CacheResolver;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionTemplate;
 
@@ -76,13 +80,33 @@ class CacheConfigurationsIT {
         }
 
         @Bean
-        CacheResolver byFirstArgument(CacheManager manager) {
-            return call -> List.of(manager.getCache((String) call.getArgs()[0]));
+        Resolver byFirstArgument(CacheManager autoConfigured, RedisConnectionFactory factory) {
+            Map<String, CacheManager> managers = new HashMap<>();
+            caches().collect(Collectors.groupingBy(DrawnCache::manager)).forEach((kind, drawn) -> {
+                CacheManager manager = kind == ManagerKind.AUTO_CONFIGURED
+                        ? autoConfigured
+                        : kind.create(
+                                factory,
+                                drawn.stream().collect(Collectors.toMap(DrawnCache::name, DrawnCache::configuration)));
+                drawn.forEach(one -> managers.put(one.requestedName(), manager));
+            });
+            return new Resolver(managers);
         }
 
         @Bean
         Service service() {
             return new Service();
+        }
+    }
+
+    record Resolver(Map<String, CacheManager> managers) implements CacheResolver {
+        Cache cache(String name) {
+            return managers.get(name).getCache(name);
+        }
+
+        @Override
+        public List<Cache> resolveCaches(CacheOperationInvocationContext<?> call) {
+            return List.of(cache((String) call.getArgs()[0]));
         }
     }
 
@@ -176,7 +200,10 @@ class CacheConfigurationsIT {
                 database,
                 Application.class,
                 Stream.concat(
-                                Stream.of(withoutJpa, "lockstep.database.create-tables=true"),
+                                Stream.of(
+                                        withoutJpa,
+                                        "lockstep.database.create-tables=true",
+                                        "lockstep.caching.all-managers=true"),
                                 caches().flatMap(DrawnCache::properties))
                         .toArray(String[]::new));
     }
@@ -228,15 +255,19 @@ class CacheConfigurationsIT {
             Row row = draw(everyone ? "update all, and clear as the tenant * instead of" : "update all, and clear");
             String tenant = everyone ? "*" : row.tenant;
             rows.values().forEach(one -> one.update(false));
-            return service -> Tenant.run(tenant, () -> service.clear(cache.name()));
+            return service -> Tenant.run(tenant, () -> service.clear(cache.requestedName()));
         }
         Row row = draw("update and evict");
         row.update(random.nextInt(3) == 0);
-        return service -> Tenant.run(row.tenant, () -> service.evict(cache.name(), row.key));
+        return service -> Tenant.run(row.tenant, () -> service.evict(cache.requestedName(), row.key));
     }
 
     /** Serves two tenants, and commits without one. */
     private void transaction() {
+        if (cache.manager() == ManagerKind.TRANSACTION_AWARE && cache.tenants().size() > 1) {
+            put(); // plain Spring computes the keys at the commit, so that needs the tenant
+            return;
+        }
         history.add("begin");
         Consumer<Service> evictions = eviction().andThen(eviction());
         history.add("commit");
@@ -251,7 +282,8 @@ class CacheConfigurationsIT {
         Row row = draw("put");
         row.update(false);
         row.loadForLockstep(false);
-        inBoth(service -> Tenant.run(row.tenant, () -> service.put(cache.name(), row.key, row.loadForSpring())));
+        inBoth(service ->
+                Tenant.run(row.tenant, () -> service.put(cache.requestedName(), row.key, row.loadForSpring())));
     }
 
     private void read() {
@@ -269,9 +301,10 @@ class CacheConfigurationsIT {
         Service service = application.getBean(Service.class);
         try {
             return Tenant.call(row.tenant, () -> switch (method) {
-                case 0 -> service.read(cache.name(), row.key, load);
-                case 1 -> service.readOnce(cache.name(), row.key, load);
-                default -> service.readLater(cache.name(), row.key, load).join();
+                case 0 -> service.read(cache.requestedName(), row.key, load);
+                case 1 -> service.readOnce(cache.requestedName(), row.key, load);
+                default ->
+                    service.readLater(cache.requestedName(), row.key, load).join();
             });
         } catch (RuntimeException e) {
             if (cache.allowsNull() || row.load() != null) {
@@ -286,7 +319,7 @@ class CacheConfigurationsIT {
     private void awaitHit() {
         Row row = new Row(Tenant.current(), cache.keys().get(0));
         Shop.fill(
-                Shop.cache(lockstep, cache.name()),
+                lockstep.getBean(Resolver.class).cache(cache.requestedName()),
                 row.key,
                 () -> read(lockstep, 0, row, () -> row.loadForLockstep(false)));
     }

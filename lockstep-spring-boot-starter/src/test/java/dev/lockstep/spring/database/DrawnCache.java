@@ -15,11 +15,12 @@ import org.springframework.data.redis.serializer.RedisSerializationContext.Seria
 import org.springframework.data.redis.serializer.RedisSerializer;
 import org.springframework.data.redis.serializer.StringRedisSerializer;
 
-/** A cache configuration that a seed decides. Consecutive seeds go through all pairs of kind and key scheme. */
+/** A cache configuration that a seed decides. Consecutive seeds go through all pairs of kind, key scheme and manager. */
 record DrawnCache(
         long seed,
         Kind kind,
         KeyScheme scheme,
+        ManagerKind manager,
         boolean separate,
         Values values,
         Expiry expiry,
@@ -90,6 +91,8 @@ record DrawnCache(
                 seed,
                 Kind.values()[pair % Kind.values().length],
                 scheme,
+                ManagerKind.values()[
+                        Math.floorMod(pair + scheme.ordinal() + seed / PAIRS, ManagerKind.values().length)],
                 random.nextBoolean(),
                 Values.values()[random.nextInt(Values.values().length)],
                 Expiry.values()[random.nextInt(Expiry.values().length)],
@@ -103,9 +106,16 @@ record DrawnCache(
         return "cache" + seed + "x";
     }
 
+    /** As the application asks its manager for it. */
+    String requestedName() {
+        return manager == ManagerKind.OPTIONS_IN_NAME ? name() + "#" : name();
+    }
+
     List<String> tenants() {
+        boolean byManager = manager == ManagerKind.TENANT_IN_WRITER
+                || (manager == ManagerKind.TENANT_IN_NAME && scheme != KeyScheme.NO_PREFIX);
         return switch (scheme) {
-            case DEFAULT, ONE_COLON, NO_COLON, NO_PREFIX -> List.of("");
+            case DEFAULT, ONE_COLON, NO_COLON, NO_PREFIX -> byManager ? List.of("", "a", "b") : List.of("");
             case TENANT_REQUIRED -> List.of("a", "b");
             case TENANT_NESTED -> List.of("", "a", "b", "a:team");
             default -> List.of("", "a", "b");
@@ -116,7 +126,9 @@ record DrawnCache(
         String layout = separate && kind.properties.startsWith("cache.") ? " cache.NAME.key-layout=separate" : "";
         return Stream.of((kind.properties + layout).split(" "))
                 .filter(property -> !property.isEmpty())
-                .map(property -> "lockstep." + property.replace("NAME", name()));
+                .map(property -> "lockstep."
+                        + property.replace(
+                                "NAME", manager == ManagerKind.TENANT_IN_NAME ? "[" + name() + "*]" : name()));
     }
 
     /** Zero for no expiry. */

@@ -24,6 +24,8 @@ import org.springframework.cache.annotation.Cacheable;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionTemplate;
@@ -120,6 +122,9 @@ class MyBatisCacheIT {
             });
             assertThat(log.lines()).noneMatch(isLate);
             cache.evict(1);
+            assertThat(log.lines()).noneMatch(isLate);
+            new TransactionTemplate(new JdbcTransactionManager(new DriverManagerDataSource("jdbc:h2:mem:")))
+                    .executeWithoutResult(status -> cache.evict(1));
             assertThat(log.lines()).anyMatch(isLate);
         }
     }

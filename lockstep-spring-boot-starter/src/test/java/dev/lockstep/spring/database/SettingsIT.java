@@ -10,7 +10,6 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.readthrough.TestDatabase;
-import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.sql.DataSource;
@@ -291,11 +290,16 @@ class SettingsIT {
             "lockstep.database.create-tables=true",
             "lockstep.cache.prices.database=never-older",
             "lockstep.cache.stock.database=never-older",
-            "lockstep.cache.prices.data-source=first",
             "lockstep.cache.stock.data-source=second"
         };
-        assertThatThrownBy(() -> Shop.start(redis, "", TwoDatabases.class, Arrays.copyOf(properties, 3)))
-                .hasMessageContaining("there are 2 DataSources")
+        assertThatThrownBy(() -> Shop.start(
+                        redis,
+                        "",
+                        TwoDatabases.class,
+                        properties[0],
+                        properties[2],
+                        "lockstep.cache.prices.data-source=third"))
+                .hasMessageContaining("There is no DataSource third")
                 .hasMessageContaining("lockstep.cache.prices.data-source=first or second");
         try (ConfigurableApplicationContext shop = Shop.start(redis, "", TwoDatabases.class, properties)) {
             Shop.Prices prices = shop.getBean(Shop.Prices.class);

@@ -1,11 +1,11 @@
-package dev.lockstep.spring.database;
+package dev.lockstep.spring.internal;
 
 import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
-import java.util.Set;
-import java.util.TreeSet;
+import java.util.Map;
+import java.util.TreeMap;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -14,13 +14,13 @@ import org.springframework.cache.interceptor.CacheOperationSource;
 import org.springframework.util.ReflectionUtils;
 
 /** Finds the caches that annotations name, so that a misspelt name in a property does not pass for a cache that works. */
-final class AnnotatedNames {
+public final class AnnotatedNames {
 
     private AnnotatedNames() {}
 
-    /** Of the beans that exist now. */
-    static Set<String> in(ConfigurableListableBeanFactory beans) {
-        Set<String> names = new TreeSet<>();
+    /** The operations of the beans that exist now, by cache name. */
+    public static Map<String, List<CacheOperation>> in(ConfigurableListableBeanFactory beans) {
+        Map<String, List<CacheOperation>> names = new TreeMap<>();
         CacheOperationSource annotations =
                 beans.getBeanProvider(CacheOperationSource.class).getIfUnique();
         for (String bean : beans.getSingletonNames()) {
@@ -31,7 +31,10 @@ final class AnnotatedNames {
                     for (Method method : ReflectionUtils.getAllDeclaredMethods(type)) {
                         Collection<CacheOperation> found = annotations.getCacheOperations(method, type);
                         if (found != null) {
-                            found.forEach(operation -> names.addAll(operation.getCacheNames()));
+                            found.forEach(operation -> operation
+                                    .getCacheNames()
+                                    .forEach(name -> names.computeIfAbsent(name, any -> new ArrayList<>())
+                                            .add(operation)));
                         }
                     }
                 }

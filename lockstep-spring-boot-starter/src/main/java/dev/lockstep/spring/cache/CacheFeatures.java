@@ -1,0 +1,135 @@
+package dev.lockstep.spring.cache;
+
+import dev.lockstep.client.View;
+import dev.lockstep.spring.LockstepConnectionFactory;
+import dev.lockstep.spring.internal.CacheDefinition;
+import dev.lockstep.spring.internal.CacheNames;
+import dev.lockstep.spring.internal.DatabaseCacheFactory;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.cache.Cache;
+import org.springframework.data.redis.cache.RedisCacheWriter;
+
+/** What the properties give to caches, whoever made their manager, and the state that these caches share. Thread-safe. */
+final class CacheFeatures implements AutoCloseable {
+
+    static final String NEAR = "lockstep.near-cache";
+    static final String DATABASE = "lockstep.cache";
+    static final String ALL_MANAGERS = "lockstep.caching.all-managers";
+
+    private static final Logger log = LoggerFactory.getLogger(CacheFeatures.class);
+
+    private record Servers(Outages outages, SharedLoads loads) {}
+
+    /** All caches of one manager that a pattern covers share a near cache, so that tenants do not multiply it. */
+    private record NearKey(String manager, LockstepConnectionFactory factory, String pattern) {}
+
+    final LockstepCacheProperties properties;
+    final CacheNames nearNames;
+    final CacheNames databaseNames;
+    private final @Nullable DatabaseCacheFactory databaseCaches;
+
+    /** Null if calls fail in an outage. */
+    private final @Nullable Duration readTimeout;
+
+    private final Map<LockstepConnectionFactory, Servers> servers = new ConcurrentHashMap<>();
+    private final Map<NearKey, NearValues> nearCaches = new ConcurrentHashMap<>();
+    private final Map<String, String> limitations = new ConcurrentSkipListMap<>();
+
+    CacheFeatures(
+            LockstepCacheProperties properties, Duration callTimeout, @Nullable DatabaseCacheFactory databaseCaches) {
+        this.properties = properties;
+        this.databaseCaches = databaseCaches;
+        nearNames = new CacheNames(properties.nearCache().keySet());
+        databaseNames = databaseCaches == null ? new CacheNames(List.of()) : databaseCaches.names();
+        readTimeout = properties.caching().onFailure() == LockstepCacheProperties.OnFailure.FAIL
+                ? null
+                : Collections.min(List.of(properties.caching().timeout(), callTimeout));
+    }
+
+    /** Whether any property applies to the managers that the application creates. */
+    boolean appliesToOwnManagers() {
+        return properties.caching().allManagers()
+                || !nearNames.patterns().isEmpty()
+                || !databaseNames.patterns().isEmpty();
+    }
+
+    /** @throws IllegalStateException if Lockstep cannot work with this writer; the message says why */
+    LockstepCache.Common commonOf(RedisCacheWriter writer) {
+        WriterParts parts = WriterParts.of(writer);
+        if (!(parts.factory() instanceof LockstepConnectionFactory factory)) {
+            throw new IllegalStateException(
+                    "its " + parts.factory().getClass().getSimpleName() + " does not use Lockstep");
+        }
+        Servers shared = servers.computeIfAbsent(
+                factory,
+                any -> new Servers(
+                        new Outages(factory, readTimeout),
+                        new SharedLoads(new LoadClaims(
+                                withReadTimeout(factory.lockstep().primary()), UUID.randomUUID()))));
+        return new LockstepCache.Common(
+                factory, parts.writer(), parts.statistics(), parts.clearing(), shared.outages(), shared.loads());
+    }
+
+    private View<?, ?> withReadTimeout(View<?, ?> view) {
+        return readTimeout == null ? view : view.within(readTimeout);
+    }
+
+    Cache databaseCache(String pattern, CacheDefinition definition) {
+        return Objects.requireNonNull(databaseCaches).create(pattern, definition);
+    }
+
+    boolean isDatabaseCache(Cache cache) {
+        return databaseCaches != null && databaseCaches.hasCreated(cache);
+    }
+
+    NearValues nearCache(String manager, LockstepConnectionFactory factory, String pattern) {
+        return nearCaches.computeIfAbsent(
+                new NearKey(manager, factory, pattern),
+                any -> new NearValues(
+                        withReadTimeout(factory.lockstep().session()),
+                        Objects.requireNonNull(properties.nearCache().get(pattern))
+                                .spec()));
+    }
+
+    Stream<NearValues> nearCaches(String pattern) {
+        return nearCaches.entrySet().stream()
+                .filter(one -> one.getKey().pattern().equals(pattern))
+                .map(Map.Entry::getValue);
+    }
+
+    long bypassed() {
+        return servers.values().stream()
+                .mapToLong(one -> one.outages().bypassed())
+                .sum();
+    }
+
+    /** Records that a cache does not get what a property asks for. Warns once for each property. */
+    void addLimitation(String property, String cache, String reason) {
+        if (!limitations.containsKey(property)
+                && limitations.putIfAbsent(property, "for the cache " + cache + ", " + reason) == null) {
+            log.warn("{} has no effect on the cache {}: {}", property, cache, reason);
+        }
+    }
+
+    /** By property. */
+    Map<String, String> limitations() {
+        return limitations;
+    }
+
+    @Override
+    public void close() {
+        servers.values().forEach(one -> one.outages().close());
+        nearCaches.values().forEach(NearValues::close);
+    }
+}

@@ -1,0 +1,236 @@
+package dev.lockstep.spring.cache;
+
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.spring.LockstepProperties;
+import dev.lockstep.spring.internal.AutoConfiguredBeans;
+import dev.lockstep.spring.internal.CacheDefinition;
+import dev.lockstep.spring.internal.DatabaseCacheFactory;
+import dev.lockstep.spring.internal.Delegates;
+import dev.lockstep.spring.internal.ExtendedManagers;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
+import org.springframework.beans.factory.config.BeanPostProcessor;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.cache.CacheManager;
+import org.springframework.cache.interceptor.CacheAspectSupport;
+import org.springframework.cache.interceptor.CacheResolver;
+import org.springframework.cache.interceptor.SimpleCacheResolver;
+import org.springframework.data.redis.cache.RedisCacheManager;
+
+/** Finds every {@link RedisCacheManager}, also within a composite or a resolver, and gives it a {@link CacheExtender}. */
+final class CacheManagerPostProcessor
+        implements BeanPostProcessor, BeanFactoryPostProcessor, ExtendedManagers, AutoCloseable {
+
+    private static final Logger log = LoggerFactory.getLogger(CacheManagerPostProcessor.class);
+
+    private final ConfigurableListableBeanFactory beans;
+    private final AtomicReference<@Nullable CacheFeatures> features = new AtomicReference<>();
+    private final Map<RedisCacheManager, CacheExtender> extenders =
+            Collections.synchronizedMap(new IdentityHashMap<>());
+
+    /** Why managers were not extended, by their names. */
+    private final Map<String, String> obstacles = new ConcurrentSkipListMap<>();
+
+    private volatile @Nullable List<CacheExtender> defaultFirst;
+
+    CacheManagerPostProcessor(ConfigurableListableBeanFactory beans) {
+        this.beans = beans;
+    }
+
+    CacheFeatures features() {
+        if (features.get() == null) { // without a lock, since this creates beans
+            features.compareAndSet(
+                    null,
+                    new CacheFeatures(
+                            beans.getBean(LockstepCacheProperties.class),
+                            beans.getBean(LockstepProperties.class).timeout(),
+                            beans.getBeanProvider(DatabaseCacheFactory.class).getIfAvailable()));
+        }
+        return Objects.requireNonNull(features.get());
+    }
+
+    /** Spring would add this post-processor only after it has made other post-processors, and these may need the caches. */
+    @Override
+    public void postProcessBeanFactory(ConfigurableListableBeanFactory factory) {
+        // Another object: Spring would count this one twice, and warn of each bean that a processor has missed it.
+        factory.addBeanPostProcessor(new BeanPostProcessor() {
+            @Override
+            public Object postProcessBeforeInitialization(Object bean, String name) {
+                if (factory.isConfigurationFrozen()) {
+                    return bean;
+                }
+                return CacheManagerPostProcessor.this.postProcessBeforeInitialization(bean, name);
+            }
+        });
+    }
+
+    @Override
+    public Object postProcessBeforeInitialization(Object bean, String name) {
+        if (bean.getClass() == RedisCacheManager.class
+                && AutoConfiguredBeans.contains(beans, name)
+                && features().properties.caching().enabled()) {
+            try {
+                CacheManagerParts parts = new CacheManagerParts((RedisCacheManager) bean);
+                if (!WriterParts.isCustom(parts.writer())) {
+                    CacheExtender extender = new CacheExtender(name, parts, true, features());
+                    LockstepCaches replacement = new LockstepCaches(
+                            extender, features().databaseNames, beans.getBeanProvider(NamedCaches.class));
+                    extenders.put(replacement, extender);
+                    return replacement;
+                }
+            } catch (IllegalStateException e) {
+                log.warn(
+                        "Caches stay as Spring Boot makes them, and fail while Redis is away: {}",
+                        addObstacle(name, e));
+                return bean;
+            }
+        }
+        if (bean instanceof CacheManager || bean instanceof CacheResolver) {
+            extendWithin(bean, name);
+        }
+        return bean;
+    }
+
+    private void extendWithin(Object bean, String name) {
+        if (!features().properties.caching().enabled() || !features().appliesToOwnManagers()) {
+            return;
+        }
+        List<RedisCacheManager> managers = managersWithin(bean);
+        for (int i = 0; i < managers.size(); i++) {
+            String managerName = i == 0 ? name : name + "[" + i + "]";
+            try {
+                extenders.computeIfAbsent(managers.get(i), manager -> {
+                    CacheExtender extender =
+                            new CacheExtender(managerName, new CacheManagerParts(manager), false, features());
+                    ExtendingCacheMap.install(extender.parts, extender);
+                    return extender;
+                });
+            } catch (IllegalStateException e) {
+                addObstacle(managerName, e);
+            }
+        }
+    }
+
+    private String addObstacle(String manager, IllegalStateException cause) {
+        return obstacles.computeIfAbsent(
+                manager,
+                any -> "Lockstep cannot extend the cache manager " + manager + ", since " + cause.getMessage());
+    }
+
+    private static List<RedisCacheManager> managersWithin(Object bean) {
+        return Delegates.find(bean, RedisCacheManager.class, CacheManager.class, CacheResolver.class).stream()
+                .filter(manager -> !AopUtils.isAopProxy(manager))
+                .toList();
+    }
+
+    /** The manager or the resolver of annotations that name neither; null if there is none. */
+    @Nullable
+    Object defaultManager() {
+        CacheAspectSupport aspect =
+                beans.getBeanProvider(CacheAspectSupport.class).getIfUnique();
+        CacheResolver resolver = aspect == null ? null : aspect.getCacheResolver();
+        if (resolver == null) {
+            return beans.getBeanProvider(CacheManager.class).getIfUnique();
+        }
+        return resolver.getClass() == SimpleCacheResolver.class
+                ? ((SimpleCacheResolver) resolver).getCacheManager()
+                : resolver;
+    }
+
+    /** All extended managers, in the same order in every process. The first call creates the lazy ones. */
+    List<CacheExtender> extenders() {
+        List<CacheExtender> all = defaultFirst;
+        if (all == null) {
+            Map<String, CacheManager> declared = beans.getBeansOfType(CacheManager.class);
+            declared.forEach((name, manager) -> extendWithin(manager, name));
+            Object preferred = defaultManager();
+            if (preferred != null && !declared.containsValue(preferred)) {
+                extendWithin(preferred, "of the CachingConfigurer");
+            }
+            List<RedisCacheManager> defaults = preferred == null ? List.of() : managersWithin(preferred);
+            all = new ArrayList<>(extenders.values());
+            all.sort(Comparator.comparing((CacheExtender one) -> !one.isAutoConfigured)
+                    .thenComparing(one -> !defaults.contains(one.parts.manager()))
+                    .thenComparing(one -> one.managerName));
+            defaultFirst = all;
+        }
+        return all;
+    }
+
+    /** Why some Redis cache managers were not extended. */
+    Collection<String> obstacles() {
+        return obstacles.values();
+    }
+
+    @Override
+    public @Nullable String obstacle() {
+        if (!features().properties.caching().enabled()) {
+            return "lockstep.caching.enabled is false";
+        }
+        if (!extenders().isEmpty()) {
+            return null;
+        }
+        if (!obstacles.isEmpty()) {
+            return String.join("; ", obstacles());
+        }
+        Map<String, CacheManager> managers = beans.getBeansOfType(CacheManager.class);
+        if (managers.isEmpty()) {
+            return "the application has no CacheManager. Add @EnableCaching and spring-boot-starter-cache";
+        }
+        if (managers.values().stream()
+                .anyMatch(manager -> !managersWithin(manager).isEmpty())) {
+            return "the application has its own cache manager or writer. Set " + CacheFeatures.ALL_MANAGERS + "=true";
+        }
+        Map.Entry<String, CacheManager> first = managers.entrySet().iterator().next();
+        return "the bean " + first.getKey() + " is a "
+                + first.getValue().getClass().getSimpleName()
+                + (AutoConfiguredBeans.contains(beans, first.getKey())
+                        ? ". Set spring.cache.type=redis"
+                        : ". Expected a RedisCacheManager");
+    }
+
+    /** The manager that is configured for this cache, or else the default one. */
+    CacheExtender extenderOf(String cache) {
+        return extenders().stream()
+                .filter(one ->
+                        one.isAutoConfigured || one.parts.configurations().containsKey(cache))
+                .findFirst()
+                .orElse(extenders().get(0));
+    }
+
+    @Override
+    public CacheDefinition define(String name) {
+        return extenderOf(name).define(name);
+    }
+
+    @Override
+    public Lockstep defaultClient() {
+        return extenders().get(0).common.factory().lockstep();
+    }
+
+    @Override
+    public boolean isAutoConfigured() {
+        return extenders().get(0).isAutoConfigured;
+    }
+
+    @Override
+    public void close() {
+        CacheFeatures used = features.get();
+        if (used != null) {
+            used.close();
+        }
+    }
+}

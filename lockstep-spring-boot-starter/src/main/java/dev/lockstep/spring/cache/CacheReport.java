@@ -1,0 +1,188 @@
+package dev.lockstep.spring.cache;
+
+import dev.lockstep.spring.internal.AnnotatedNames;
+import dev.lockstep.spring.internal.CacheNames;
+import dev.lockstep.spring.internal.Delegates;
+import dev.lockstep.spring.internal.EffectiveSettings;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.cache.Cache;
+import org.springframework.cache.CacheManager;
+import org.springframework.cache.interceptor.CacheOperation;
+import org.springframework.core.env.Environment;
+import org.springframework.data.redis.cache.RedisCache;
+import org.springframework.util.function.SingletonSupplier;
+
+/** Checks at the start that the caches which the application asks for are those that the properties name, and reports the result. */
+final class CacheReport implements EffectiveSettings, SmartInitializingSingleton {
+
+    private record Request(CacheManager manager, String name) {}
+
+    private final ConfigurableListableBeanFactory beans;
+    private final Environment environment;
+    private final CacheManagerPostProcessor managers;
+    private final SingletonSupplier<Map<String, List<CacheOperation>>> annotations;
+    private final SingletonSupplier<Map<String, String>> ineffectiveAtStart = SingletonSupplier.of(this::check);
+
+    CacheReport(ConfigurableListableBeanFactory beans, Environment environment, CacheManagerPostProcessor managers) {
+        this.beans = beans;
+        this.environment = environment;
+        this.managers = managers;
+        annotations = SingletonSupplier.of(() -> AnnotatedNames.in(beans));
+    }
+
+    @Override
+    public void afterSingletonsInstantiated() {
+        Map<String, String> ineffective = ineffectiveAtStart.obtain();
+        for (String pattern : managers.features().databaseNames.patterns()) {
+            String property = CacheNames.property(CacheFeatures.DATABASE, pattern);
+            // Beside Spring Boot's manager, earlier releases started in this case.
+            if (ineffective.containsKey(property) && managers.obstacle() == null && !managers.isAutoConfigured()) {
+                throw new IllegalStateException(property + " cannot take effect: " + ineffective.get(property));
+            }
+        }
+    }
+
+    @Override
+    public Map<String, String> caches() {
+        LockstepCacheProperties properties = managers.features().properties;
+        Map<String, String> caches = new TreeMap<>();
+        properties.nearCache().forEach((pattern, near) -> {
+            if (!ineffectiveAtStart.obtain().containsKey(CacheNames.property(CacheFeatures.NEAR, pattern))) {
+                boolean isUsed = annotations.obtain().keySet().stream()
+                                .anyMatch(new CacheNames(List.of(pattern))::mayCover)
+                        || managers.features().nearCaches(pattern).findAny().isPresent()
+                        || managers.features().databaseNames.matchAll(pattern, true) != null;
+                caches.put(
+                        pattern,
+                        "near cache of " + near.entries() + " entries"
+                                + (isUsed ? "" : " (unused so far: no annotation names it)"));
+            }
+        });
+        if (properties.caching().allManagers()
+                && properties.caching().onFailure() == LockstepCacheProperties.OnFailure.LOAD
+                && managers.obstacle() == null) {
+            caches.merge("*", "loads its values while Redis is down", (near, outage) -> near + ", " + outage);
+        }
+        return caches;
+    }
+
+    @Override
+    public Map<String, String> ineffectiveProperties() {
+        Map<String, String> ineffective = new TreeMap<>(ineffectiveAtStart.obtain());
+        managers.features().limitations().forEach(ineffective::putIfAbsent);
+        return ineffective;
+    }
+
+    private Map<String, String> check() {
+        Map<String, String> ineffective = new TreeMap<>();
+        check(CacheFeatures.DATABASE, managers.features().databaseNames, ineffective);
+        check(CacheFeatures.NEAR, managers.features().nearNames, ineffective);
+        for (String property : List.of("lockstep.caching.on-failure", "lockstep.caching.timeout")) {
+            String obstacle =
+                    Binder.get(environment).bind(property, String.class).isBound() ? managers.obstacle() : null;
+            if (obstacle != null) {
+                ineffective.put(property, obstacle);
+            }
+        }
+        if (managers.features().properties.caching().allManagers()) {
+            String obstacle =
+                    Objects.requireNonNullElseGet(managers.obstacle(), () -> String.join("; ", managers.obstacles()));
+            if (!obstacle.isEmpty()) {
+                ineffective.put(CacheFeatures.ALL_MANAGERS, obstacle);
+            }
+        }
+        return ineffective;
+    }
+
+    private void check(String group, CacheNames names, Map<String, String> ineffective) {
+        for (String pattern : names.patterns()) {
+            String property = CacheNames.property(group, pattern);
+            String obstacle = managers.obstacle();
+            if (obstacle != null) {
+                ineffective.put(property, obstacle);
+                continue;
+            }
+            Set<Request> requests = requestsOf(names, pattern);
+            if (requests.isEmpty()
+                    && group.equals(CacheFeatures.DATABASE)
+                    && !CacheNames.hasWildcard(pattern)
+                    && !managers.isAutoConfigured()) {
+                managers.extenderOf(pattern).checkExtensible(pattern);
+            }
+            int failed = 0;
+            for (Request request : requests) {
+                String reason = whyNotExtended(request, group, names);
+                if (reason != null) {
+                    managers.features().addLimitation(property, request.name(), reason);
+                    failed++;
+                }
+            }
+            String limitation = managers.features().limitations().get(property);
+            if (limitation != null && failed == requests.size()) {
+                ineffective.put(property, limitation);
+            }
+        }
+    }
+
+    /** Leaves out annotations with a resolver, whose choice is known only in a call. */
+    private Set<Request> requestsOf(CacheNames names, String pattern) {
+        Set<Request> requests = new LinkedHashSet<>();
+        annotations.obtain().forEach((name, operations) -> {
+            if (pattern.equals(names.match(name, !managers.isAutoConfigured()))) {
+                for (CacheOperation operation : operations) {
+                    if (operation.getCacheResolver().isEmpty()
+                            && managerOf(operation) instanceof CacheManager manager) {
+                        requests.add(new Request(manager, name));
+                    }
+                }
+            }
+        });
+        return requests;
+    }
+
+    private @Nullable Object managerOf(CacheOperation operation) {
+        String name = operation.getCacheManager();
+        if (name.isEmpty()) {
+            return managers.defaultManager();
+        }
+        return beans.containsBean(name) ? beans.getBean(name) : null;
+    }
+
+    private @Nullable String whyNotExtended(Request request, String group, CacheNames names) {
+        Cache cache;
+        try {
+            cache = request.manager().getCache(request.name());
+        } catch (RuntimeException e) {
+            return null; // it may need a tenant; CacheExtender reports what it finds later
+        }
+        if (cache == null) {
+            return null;
+        }
+        List<Cache> layers = Delegates.find(cache, Cache.class, Cache.class);
+        Cache named =
+                layers.stream().filter(RedisCache.class::isInstance).findFirst().orElse(cache);
+        if (names.match(named.getName(), true) == null) {
+            return "its manager names it " + named.getName() + ". Use that name, or a pattern that covers it";
+        }
+        boolean wantsNear = group.equals(CacheFeatures.NEAR);
+        if (layers.stream()
+                .anyMatch(layer -> managers.features().isDatabaseCache(layer)
+                        || (wantsNear && layer instanceof LockstepCache own && own.hasNearCache()))) {
+            return null;
+        }
+        return named instanceof RedisCache && !managers.obstacles().isEmpty()
+                ? String.join("; ", managers.obstacles())
+                : "its annotation gets a " + named.getClass().getName() + " from a "
+                        + request.manager().getClass().getName()
+                        + ". Expected a cache that comes from RedisCacheManager.getCache";
+    }
+}

@@ -1,0 +1,129 @@
+package dev.lockstep.spring.database;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import reactor.core.scheduler.Schedulers;
+
+/**
+ * A load between the application's own {@code Cache.get} and {@code Cache.put}. Nothing says whether that put will come, so the load
+ * expires once its thread has stopped querying. It belongs to that thread; only its expiry runs on another.
+ */
+final class ManualLoad {
+
+    /** Each checks every connection of its thread. */
+    private static final int MAX_PER_THREAD = 64;
+
+    private static final int MAX_SECONDS = 10;
+
+    private static final Pattern QUERY =
+            Pattern.compile("(?is)(?:[\\s(]++|/\\*.*?\\*/|--[^\\n]*+)*+(?:select|with)\\b");
+
+    /** Within a query: a locking read, a data-modifying CTE, or a second statement. */
+    private static final Pattern WRITE = Pattern.compile("(?i)\\b(?:insert|update|delete|merge|into)\\s|;\\s*\\w");
+
+    private static final ThreadLocal<@Nullable List<ManualLoad>> PENDING = new ThreadLocal<>();
+
+    private final PendingLoad load;
+    private volatile boolean ended;
+
+    private ManualLoad(PendingLoad load) {
+        this.load = load;
+    }
+
+    /** Begins after a miss. An earlier miss whose queries were followed by no put is taken to have found nothing. */
+    static void begin(PendingLoad load) {
+        abandon(earlier -> earlier.load.queries() > 0);
+        List<ManualLoad> pending = new ArrayList<>(pending());
+        if (pending.size() >= MAX_PER_THREAD) {
+            load.giveUp();
+            return;
+        }
+        ManualLoad manual = new ManualLoad(load);
+        pending.add(manual);
+        PENDING.set(pending);
+        manual.expireLater(MAX_SECONDS, 0);
+    }
+
+    private void expireLater(int seconds, int queriesSoFar) {
+        Schedulers.parallel().schedule(() -> expireIfIdle(seconds - 1, queriesSoFar), 1, TimeUnit.SECONDS);
+    }
+
+    private synchronized void expireIfIdle(int secondsLeft, int queriesBefore) {
+        if (!ended && secondsLeft > 0 && (load.isQuerying() || load.queries() != queriesBefore)) {
+            expireLater(secondsLeft, load.queries());
+        } else if (end()) {
+            load.releaseClaim();
+        }
+    }
+
+    /** Returns false if it had ended already. */
+    private synchronized boolean end() {
+        boolean wasPending = !ended;
+        ended = true;
+        return wasPending;
+    }
+
+    /** Ends this thread's load of the key, and leaves it to the caller; null if there is none. */
+    static @Nullable PendingLoad take(DatabaseCache cache, ResolvedKey key) {
+        for (ManualLoad manual : pending()) {
+            if (manual.load.isFor(cache, key) && manual.end()) {
+                remove(manual);
+                return manual.load;
+            }
+        }
+        return null;
+    }
+
+    static void abandon(DatabaseCache cache, ResolvedKey key) {
+        abandon(manual -> manual.load.isFor(cache, key));
+    }
+
+    /** After a write, a put may bring the new value instead of a loaded one. */
+    static void beforeStatement(String sql) {
+        if (isPending() && !isQuery(sql)) {
+            abandon(any -> true);
+        }
+    }
+
+    static boolean isQuery(String sql) {
+        return QUERY.matcher(sql).lookingAt() && !WRITE.matcher(sql).find();
+    }
+
+    static boolean isPending() {
+        abandon(manual -> manual.ended);
+        return !pending().isEmpty();
+    }
+
+    static void forEach(Consumer<PendingLoad> action) {
+        if (isPending()) {
+            pending().forEach(manual -> action.accept(manual.load));
+        }
+    }
+
+    private static void abandon(Predicate<ManualLoad> which) {
+        for (ManualLoad manual : pending()) {
+            if (which.test(manual)) {
+                manual.end();
+                remove(manual);
+                manual.load.giveUp();
+            }
+        }
+    }
+
+    private static void remove(ManualLoad manual) {
+        List<ManualLoad> rest = new ArrayList<>(pending());
+        rest.remove(manual);
+        PENDING.set(rest.isEmpty() ? null : rest);
+    }
+
+    /** Copied on write. */
+    private static List<ManualLoad> pending() {
+        return Objects.requireNonNullElse(PENDING.get(), List.of());
+    }
+}

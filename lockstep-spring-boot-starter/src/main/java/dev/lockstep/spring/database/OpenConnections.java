@@ -1,0 +1,64 @@
+package dev.lockstep.spring.database;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.WeakHashMap;
+import java.util.function.Predicate;
+
+/** The connections of one database that each thread has taken and not closed. */
+final class OpenConnections {
+
+    private record State(boolean isWatched, boolean isEnlisted) {}
+
+    private final ThreadLocal<Map<Connection, State>> byThread = ThreadLocal.withInitial(() -> new WeakHashMap<>(2));
+
+    /** @param isEnlisted whether it was in a transaction when it was handed out, which then outlasts {@code close()} */
+    void add(Connection connection, boolean isWatched, boolean isEnlisted) {
+        byThread.get().put(connection, new State(isWatched, isEnlisted));
+    }
+
+    List<Connection> all() {
+        return select(state -> true);
+    }
+
+    /** Those that a load could use without being seen. */
+    List<Connection> unwatched() {
+        return select(state -> !state.isWatched() || state.isEnlisted());
+    }
+
+    List<Connection> enlisted() {
+        return select(State::isEnlisted);
+    }
+
+    private List<Connection> select(Predicate<State> wanted) {
+        Map<Connection, State> open = byThread.get();
+        open.keySet().removeIf(OpenConnections::isClosed);
+        return open.isEmpty()
+                ? List.of()
+                : open.entrySet().stream()
+                        .filter(one -> wanted.test(one.getValue()))
+                        .map(Map.Entry::getKey)
+                        .filter(Objects::nonNull)
+                        .toList();
+    }
+
+    static boolean isClosed(Connection connection) {
+        try {
+            // A pool that evicts a connection closes only the driver's.
+            return connection.isClosed() || connection.unwrap(Connection.class).isClosed();
+        } catch (SQLException e) {
+            return true;
+        }
+    }
+
+    static boolean isInTransaction(Connection connection) {
+        try {
+            return !connection.getAutoCommit();
+        } catch (SQLException e) {
+            return false;
+        }
+    }
+}

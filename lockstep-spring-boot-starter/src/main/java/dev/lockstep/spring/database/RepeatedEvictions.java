@@ -1,0 +1,60 @@
+package dev.lockstep.spring.database;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.IdentityHashMap;
+import java.util.concurrent.TimeUnit;
+import org.springframework.transaction.support.TransactionSynchronization;
+import reactor.core.scheduler.Schedulers;
+
+/**
+ * Repeats evictions after a transaction that Spring does not manage, if no lock protects them until its commit. JDBC reports no commits,
+ * so this polls until the transaction's connection is closed. Thread-safe.
+ */
+final class RepeatedEvictions implements AutoCloseable {
+
+    private static final long POLL_MILLIS = 5;
+
+    private final IdentityHashMap<Connection, TransactionChanges> pending = new IdentityHashMap<>();
+
+    synchronized void add(Connection transaction, DatabaseCache cache, Eviction eviction) {
+        if (!pending.containsKey(transaction)) {
+            pollLater(transaction);
+        }
+        pending.computeIfAbsent(transaction, any -> new TransactionChanges()).add(cache, eviction);
+    }
+
+    private void pollLater(Connection transaction) {
+        Schedulers.boundedElastic().schedule(() -> poll(transaction), POLL_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    private void poll(Connection transaction) {
+        boolean hasEnded = hasEnded(transaction);
+        TransactionChanges due = null;
+        synchronized (this) {
+            if (hasEnded) {
+                due = pending.remove(transaction);
+            } else if (pending.containsKey(transaction)) {
+                pollLater(transaction);
+            }
+        }
+        if (due != null) {
+            due.afterCompletion(TransactionSynchronization.STATUS_UNKNOWN);
+        }
+    }
+
+    /** The connection belongs to another thread, and {@code isClosed} is the only call that does not disturb it. */
+    private static boolean hasEnded(Connection transaction) {
+        try {
+            return transaction.isClosed();
+        } catch (SQLException | RuntimeException e) {
+            return true;
+        }
+    }
+
+    @Override
+    public synchronized void close() {
+        pending.values().forEach(due -> due.afterCompletion(TransactionSynchronization.STATUS_UNKNOWN));
+        pending.clear();
+    }
+}

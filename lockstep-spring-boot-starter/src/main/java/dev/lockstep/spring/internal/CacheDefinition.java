@@ -1,0 +1,28 @@
+package dev.lockstep.spring.internal;
+
+import dev.lockstep.client.Lockstep;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.springframework.data.redis.cache.RedisCacheConfiguration;
+import org.springframework.data.redis.cache.RedisCacheWriter;
+
+/**
+ * A cache as its manager has created it.
+ *
+ * @param writer one of Spring's, which uses Redis keys as they are
+ * @param probe of the application's own writer; null if it has none
+ * @param ordinary what the application would get if this were no database cache
+ * @param manager the name of the manager's bean
+ * @param client of the manager's servers
+ * @param hasComputedNames whether the manager overrides {@code getCache}, for example to append a tenant
+ */
+public record CacheDefinition(
+        String name,
+        RedisCacheConfiguration configuration,
+        RedisCacheWriter writer,
+        @Nullable WriterProbe probe,
+        Supplier<DeferredEvictions> ordinary,
+        String manager,
+        Lockstep client,
+        boolean isTransactionAware,
+        boolean hasComputedNames) {}

@@ -1,0 +1,21 @@
+package dev.lockstep.spring.internal;
+
+import dev.lockstep.client.Lockstep;
+import org.jspecify.annotations.Nullable;
+
+/** What database caches need to know of the application's cache managers. */
+public interface ExtendedManagers {
+
+    /** Why Lockstep has extended no manager; null if it has. The other methods need one. */
+    @Nullable
+    String obstacle();
+
+    /** How a cache of this name would be created. Registers none. */
+    CacheDefinition define(String name);
+
+    /** The client of the default manager. */
+    Lockstep defaultClient();
+
+    /** Whether the default manager is Spring Boot's. */
+    boolean isAutoConfigured();
+}

@@ -1,0 +1,99 @@
+package dev.lockstep.spring.internal;
+
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Method;
+import java.lang.reflect.Proxy;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+import org.springframework.data.redis.cache.RedisCacheWriter;
+import org.springframework.data.redis.connection.RedisConnection;
+
+/**
+ * Runs the {@code get} of an application's own cache writer against a stub connection. Such a writer may add a tenant to keys, or decode
+ * values, and a cache that answers without it has to know that.
+ */
+public record WriterProbe(RedisCacheWriter writer, String cacheName) {
+
+    private static final ThreadLocal<@Nullable Stub> ACTIVE = new ThreadLocal<>();
+    private static final byte[] SAMPLE = "lockstep-probe".getBytes(StandardCharsets.UTF_8);
+
+    /** What a connection factory must return on this thread; null unless a probe is running. */
+    public static @Nullable RedisConnection connection() {
+        Stub stub = ACTIVE.get();
+        return stub == null ? null : stub.as(RedisConnection.class);
+    }
+
+    /** The Redis key that the writer would GET for the calling thread; null if it reads in another way. */
+    public byte @Nullable [] redisKey(byte[] key) {
+        Stub stub = new Stub(null);
+        get(key, stub);
+        return stub.key;
+    }
+
+    /** What the writer returns if Redis has this value. */
+    public byte @Nullable [] decode(byte[] key, byte[] stored) {
+        return get(key, new Stub(stored));
+    }
+
+    /** Whether the writer returns the result of a GET unchanged. */
+    public boolean storesPlainStrings() {
+        try {
+            return Arrays.equals(decode(SAMPLE, SAMPLE), SAMPLE);
+        } catch (RuntimeException e) {
+            return false;
+        }
+    }
+
+    private byte @Nullable [] get(byte[] key, Stub stub) {
+        Stub outer = ACTIVE.get();
+        ACTIVE.set(stub);
+        try {
+            return writer.get(cacheName, key);
+        } catch (Abort e) {
+            return null;
+        } finally {
+            ACTIVE.set(outer);
+        }
+    }
+
+    /** An error, so that the writer neither counts a miss nor handles a failure. */
+    private static final class Abort extends Error {
+        private static final long serialVersionUID = 1;
+
+        Abort() {
+            super("End of Lockstep's probe of a cache writer", null, false, false);
+        }
+    }
+
+    private static final class Stub implements InvocationHandler {
+        private final byte @Nullable [] reply;
+        private byte @Nullable [] key;
+
+        /** @param reply null to abort at the first GET */
+        Stub(byte @Nullable [] reply) {
+            this.reply = reply;
+        }
+
+        <T> T as(Class<T> type) {
+            return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, this));
+        }
+
+        @Override
+        public @Nullable Object invoke(Object proxy, Method method, Object[] arguments) {
+            return switch (method.getName()) {
+                case "commands", "stringCommands", "keyCommands" -> as(method.getReturnType());
+                case "exists", "isPipelined", "isQueueing", "isClosed", "equals" -> false;
+                case "close" -> null;
+                case "get" -> {
+                    key = (byte[]) arguments[0];
+                    if (reply == null) {
+                        throw new Abort();
+                    }
+                    yield reply;
+                }
+                default -> throw new Abort();
+            };
+        }
+    }
+}

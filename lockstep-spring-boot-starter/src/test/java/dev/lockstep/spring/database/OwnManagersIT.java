@@ -1,0 +1,251 @@
+package dev.lockstep.spring.database;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import dev.lockstep.spring.Tenant;
+import dev.lockstep.spring.internal.EffectiveSettings;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.util.TestPropertyValues;
+import org.springframework.cache.Cache;
+import org.springframework.cache.CacheManager;
+import org.springframework.cache.concurrent.ConcurrentMapCacheManager;
+import org.springframework.cache.support.CompositeCacheManager;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.support.GenericApplicationContext;
+import org.springframework.dao.DataAccessException;
+import org.springframework.data.redis.cache.RedisCache;
+import org.springframework.data.redis.cache.RedisCacheConfiguration;
+import org.springframework.data.redis.cache.RedisCacheManager;
+import org.springframework.data.redis.cache.RedisCacheWriter;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.serializer.RedisSerializationContext;
+import org.springframework.data.redis.serializer.RedisSerializer;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.support.TransactionTemplate;
+
+/** An application's own cache manager gets the features that properties name, and keeps its behaviour. */
+@Tag("long")
+class OwnManagersIT {
+
+    private static final RedisCacheConfiguration ONE_COLON =
+            RedisCacheConfiguration.defaultCacheConfig().computePrefixWith(name -> name + ":");
+    private static final String NEVER_OLDER = "lockstep.cache.prices.database=never-older";
+    private static final String NEAR = "lockstep.near-cache.names.entries=10";
+
+    private final LocalDeployment redis = LocalRedis.standalone().start();
+
+    @AfterEach
+    void stop() {
+        redis.close();
+    }
+
+    private ApplicationContextRunner shop(
+            Function<RedisConnectionFactory, CacheManager> manager, String... properties) {
+        return new ApplicationContextRunner()
+                .withUserConfiguration(Shop.class)
+                .withInitializer(context -> ((GenericApplicationContext) context)
+                        .registerBean(
+                                "own",
+                                CacheManager.class,
+                                () -> manager.apply(context.getBean(RedisConnectionFactory.class))))
+                .withPropertyValues(
+                        "spring.data.redis.url=" + redis.uri(),
+                        "spring.datasource.url=" + Shop.database(),
+                        "spring.autoconfigure.exclude=" + Shop.JPA,
+                        "lockstep.database.create-tables=true",
+                        "lockstep.timeout=2s")
+                .withPropertyValues(properties);
+    }
+
+    private static RedisCacheManager renaming(RedisConnectionFactory factory) {
+        return new ManagerKind.Renaming(RedisCacheWriter.nonLockingRedisCacheWriter(factory), name -> ONE_COLON, true);
+    }
+
+    /** Reads until one read sends no GET. */
+    private static void awaitNearHit(ConfigurableApplicationContext shop, Cache cache, String key, String value) {
+        Supplier<String> gets = () -> shop.getBean(Lockstep.class)
+                .primary()
+                .sync()
+                .info("commandstats")
+                .replaceAll("(?s).*cmdstat_get:calls=(\\d+).*", "$1");
+        await().pollInSameThread().until(() -> {
+            String before = gets.get();
+            assertThat(cache.get(key, String.class)).isEqualTo(value);
+            return gets.get().equals(before);
+        });
+    }
+
+    @Test
+    void aSubclassKeepsItsTenantsExpiriesAndClass() {
+        shop(OwnManagersIT::renaming, NEAR)
+                .withInitializer(
+                        context -> TestPropertyValues.of(Map.of("lockstep.cache.[prices:*].database", "never-older"))
+                                .applyTo(context))
+                .run(shop -> {
+                    Shop.Prices prices = shop.getBean(Shop.Prices.class);
+                    RedisCacheManager manager = shop.getBean(ManagerKind.Renaming.class);
+                    Cache expiring = Tenant.call("a", () -> manager.getCache("prices#30"));
+                    Shop.fill(expiring, 1, () -> expiring.get(1, () -> prices.loadDirectly(1)));
+                    assertThat(shop.getBean(Lockstep.class).primary().sync().ttl("prices:a:1"))
+                            .isBetween(1500L, 1800L);
+                    assertThat(Tenant.call("b", () -> manager.getCache("prices").get(1)))
+                            .isNull();
+
+                    shop.getBean(TransactionTemplate.class).executeWithoutResult(status -> {
+                        Tenant.run("a", () -> prices.change(1, 11));
+                        assertThat(Shop.elsewhere(() -> Tenant.call("a", () -> prices.of(1))))
+                                .isEqualTo(10);
+                    });
+                    assertThat(expiring.get(1, () -> prices.loadDirectly(1))).isEqualTo(11);
+                    prices.raiseAll(); // without a tenant, Spring's pattern covers all of them
+                    assertThat(expiring.get(1)).isNull();
+
+                    manager.getCache("names#5").put("k", "v");
+                    awaitNearHit(shop, manager.getCache("names"), "k", "v");
+                    assertThat(manager.getCache("other")).isExactlyInstanceOf(RedisCache.class);
+                    assertThat(manager.getCacheConfigurations()).containsKeys("prices#30:a", "names", "other");
+                });
+    }
+
+    @Test
+    void anExactNameSaysThatItLeavesTenantsOutAndStillClearsThem() {
+        shop(OwnManagersIT::renaming, NEVER_OLDER).run(shop -> {
+            Shop.Prices prices = shop.getBean(Shop.Prices.class);
+            assertThat(Tenant.call("a", () -> prices.of(1))).isEqualTo(10);
+            prices.raiseAll();
+            assertThat(Tenant.call("a", () -> prices.of(1))).isEqualTo(11);
+            assertThat(shop.getBean("lockstepCacheReport", EffectiveSettings.class)
+                            .ineffectiveProperties()
+                            .get("lockstep.cache.prices"))
+                    .contains("lockstep.cache.[prices\\:*]");
+        });
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"PLAIN", "DECORATING"})
+    void aTransactionAwareManagerEvictsADatabaseCacheBeforeTheCommit(ManagerKind kind) {
+        shop(
+                        factory -> {
+                            RedisCacheManager manager =
+                                    (RedisCacheManager) kind.create(factory, Map.of("prices", ONE_COLON));
+                            manager.setTransactionAware(true);
+                            return manager;
+                        },
+                        NEVER_OLDER,
+                        NEAR)
+                .run(shop -> {
+                    Shop.Prices prices = shop.getBean(Shop.Prices.class);
+                    Cache names = Shop.cache(shop, "names");
+                    Shop.fill(Shop.cache(shop, "prices"), 1, () -> prices.of(1));
+                    prices.change(1, 11, () -> {
+                        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+                            @Override
+                            public void afterCommit() {
+                                assertThat(Shop.elsewhere(() -> prices.of(1))).isEqualTo(11);
+                            }
+                        });
+                        names.put("k", "v");
+                        assertThat(names.get("k")).isNull();
+                    });
+                    awaitNearHit(shop, names, "k", "v");
+                });
+    }
+
+    @Test
+    void anOwnWriterEncodesValuesAndEvictsByPattern() {
+        Function<RedisConnectionFactory, CacheManager> encoding = factory ->
+                new RedisCacheManager(new ManagerKind.Writer(factory, () -> "", true).asCacheWriter(), ONE_COLON);
+        shop(encoding, NEAR).run(shop -> {
+            Cache names = Shop.cache(shop, "names");
+            names.put("k-1", "v");
+            assertThat(shop.getBean(Lockstep.class).primary().sync().get("names:k-1"))
+                    .isBase64();
+            awaitNearHit(shop, names, "k-1", "v");
+            names.evict("k-*");
+            assertThat(names.get("k-1")).isNull();
+        });
+        shop(encoding, NEVER_OLDER)
+                .run(shop ->
+                        assertThat(shop).getFailure().hasMessageContainingAll("lockstep.cache.prices", "serializer"));
+    }
+
+    @Test
+    void aPatternCoversCachesWithDifferentSerializers() {
+        Map<String, RedisCacheConfiguration> text = Map.of(
+                "text",
+                ONE_COLON.serializeValuesWith(
+                        RedisSerializationContext.SerializationPair.fromSerializer(RedisSerializer.string())));
+        shop(factory -> ManagerKind.OWN_WRITER.create(factory, text), "lockstep.cache.[*].database=never-older")
+                .run(shop -> {
+                    Cache cache = Shop.cache(shop, "text");
+                    Shop.fill(
+                            Shop.cache(shop, "prices"),
+                            1,
+                            () -> shop.getBean(Shop.Prices.class).of(1));
+                    Shop.fill(cache, "k-1", () -> cache.get("k-1", () -> "plain"));
+                    assertThat(shop.getBean(Lockstep.class).primary().sync().get("text:k-1"))
+                            .endsWith("=plain");
+                    cache.evict("k-*");
+                    assertThat(cache.get("k-1")).isNull();
+                });
+    }
+
+    @Test
+    void aDatabaseCacheThatAnotherManagerHidesIsRefused() {
+        shop(
+                        factory ->
+                                new CompositeCacheManager(new ConcurrentMapCacheManager("prices"), renaming(factory)),
+                        NEVER_OLDER)
+                .run(shop -> assertThat(shop)
+                        .getFailure()
+                        .hasMessageContainingAll("lockstep.cache.prices", "ConcurrentMapCache"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"PLAIN, false", "PLAIN, true", "OWN_WRITER, true"})
+    void otherCachesSurviveAnOutageOnlyWithTheProperty(ManagerKind kind, boolean allManagers) {
+        shop(factory -> kind.create(factory, Map.of()), "lockstep.caching.all-managers=" + allManagers)
+                .run(shop -> {
+                    Shop.Prices prices = shop.getBean(Shop.Prices.class);
+                    prices.of(1);
+                    redis.primary().kill();
+                    if (allManagers) {
+                        assertThat(List.of(prices.of(1), prices.ofOnce(1), prices.put(1, 11), prices.of(1)))
+                                .containsExactly(10, 10, 11, 11);
+                    } else {
+                        assertThatThrownBy(() -> prices.of(1)).isInstanceOf(DataAccessException.class);
+                    }
+                });
+    }
+
+    @Test
+    void anEvictionWithoutATransactionOutlastsAnOutage() {
+        shop(OwnManagersIT::renaming, NEVER_OLDER).run(shop -> {
+            Shop.Prices prices = shop.getBean(Shop.Prices.class);
+            Cache cache = Shop.cache(shop, "prices");
+            Shop.fill(cache, 1, () -> prices.of(1));
+            LocalServer primary = redis.primary();
+            primary.pause();
+            prices.changeWithoutTransaction(1, 11);
+            primary.resume();
+            Shop.fill(cache, 1, () -> assertThat(prices.of(1)).isEqualTo(11));
+        });
+    }
+}
