@@ -1,5 +1,7 @@
 package dev.lockstep.spring.cache;
 
+import org.springframework.cache.interceptor.CacheAspectSupport;
+import org.springframework.cache.interceptor.AbstractCacheResolver;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.local.LocalDeployment;
@@ -33,7 +35,7 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
 class IneffectiveSettingsIT {
 
     private static final String NEAR = "lockstep.near-cache.idle.entries=10";
-    private static final String WARNING = "take no effect: lockstep.near-cache.idle.*";
+    private static final String WARNING = "ignored lockstep.near-cache.idle:";
 
     private LocalDeployment servers;
 
@@ -54,22 +56,27 @@ class IneffectiveSettingsIT {
     })
     void anotherPropertyIsNamed(String property, String advice, CapturedOutput output) {
         CachesIT.shop(servers, NEAR, "lockstep.caching.onFailure=fail", property)
-                .run(application -> assertThat(output).contains(WARNING + ", lockstep.caching.on-failure", advice));
+                .run(application -> assertThat(output).contains(WARNING, "ignored lockstep.caching.on-failure:", advice));
     }
 
     @Test
-    void anOwnManagerIsNamed(CapturedOutput output) {
+    void aManagerWithoutRedisIsNamed(CapturedOutput output) {
         CachesIT.shop(servers, NEAR)
                 .withBean("mine", ConcurrentMapCacheManager.class, () -> new ConcurrentMapCacheManager())
                 .run(application ->
-                        assertThat(output).contains(WARNING, "the bean mine", "RedisCacheManagerBuilderCustomizer"));
+                        assertThat(output).contains(WARNING, "the bean mine", "Expected a RedisCacheManager"));
     }
 
     @Test
-    void aConfigurerIsNamed(CapturedOutput output) {
+    void theManagerOfAConfigurerIsExtended(CapturedOutput output) {
         CachesIT.shop(servers, NEAR)
                 .withBean(Configurer.class)
-                .run(application -> assertThat(output).contains(WARNING, "CachingConfigurer"));
+                .run(application -> {
+CacheManager manager = ((AbstractCacheResolver) application.getBean(CacheAspectSupport.class).getCacheResolver()).getCacheManager();
+assertThat(manager).isExactlyInstanceOf(RedisCacheManager.class);
+assertThat(((LockstepCache) manager.getCache("idle")).hasNearCache()).isTrue();
+assertThat(output).contains("cache idle: near cache of 10 entries").doesNotContain(WARNING);
+});
     }
 
     @Test

@@ -1,5 +1,7 @@
 package dev.lockstep.spring.database;
 
+import org.springframework.cache.CacheManager;
+import org.springframework.data.redis.core.RedisTemplate;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -80,7 +82,37 @@ class ManualCachingIT {
     }
 
     @Test
-    void aWriterBetweenLoadAndPutWins() {
+@SuppressWarnings("unchecked")
+void theRecipeOfTheGuideWorksBeforeAndAfter() {
+before(shop.getBean("redisTemplate", RedisTemplate.class), 11);
+after(shop.getBean(CacheManager.class), 11);
+after(shop.getBean(CacheManager.class), 11);
+assertThat(read(cache, 11)).isEqualTo(113);
+}
+
+private void before(RedisTemplate<String, Integer> redis, int id) {
+Integer price = redis.opsForValue().get("price:" + id);
+if (price == null) {
+    price = load(id);
+    redis.opsForValue().set("price:" + id, price);
+}
+update(id, price + 1);
+redis.delete("price:" + id);
+}
+
+private void after(CacheManager cacheManager, int id) {
+Cache prices = cacheManager.getCache("prices");
+Integer price = prices.get(id, () -> load(id));
+update(id, price + 1);
+prices.evict(id);
+}
+
+private Integer load(int id) { return prices.loadDirectly(id); }
+
+private void update(int id, int price) { jdbc.update("update product set price = ? where id = ?", price, id); }
+
+@Test
+void aWriterBetweenLoadAndPutWins() {
         assertThat(cache.get(2)).isNull();
         int old = prices.loadDirectly(2);
         Shop.elsewhere(() -> prices.put(2, 1));
