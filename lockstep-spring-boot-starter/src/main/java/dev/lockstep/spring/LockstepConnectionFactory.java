@@ -167,7 +167,7 @@ public class LockstepConnectionFactory extends FactorySettings {
     /** As Spring's own, but without {@link #isClusterAware()}, which is too slow for each call. */
     @Override
     public RedisConnection getConnection() {
-        RedisConnection stub = WriterProbe.connection();
+        RedisConnection stub = WriterProbe.connection(this);
         if (stub != null) {
             return stub;
         }

@@ -8,6 +8,7 @@ import java.lang.reflect.Modifier;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import org.springframework.cache.support.AbstractCacheManager;
+import org.springframework.data.redis.cache.BatchStrategies;
 import org.springframework.data.redis.cache.RedisCache;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.util.ClassUtils;
@@ -22,8 +23,10 @@ final class CacheExtender {
     /** Spring Boot's manager has all its caches extended, and takes names literally. */
     final boolean isAutoConfigured;
 
+    /** Whether the manager overrides {@code getCache}, for example to append a tenant. */
+    final boolean hasComputedNames;
+
     private final CacheFeatures features;
-    private final boolean hasComputedNames;
 
     /** @throws IllegalStateException if the manager cannot be extended; the message says why */
     CacheExtender(String managerName, CacheManagerParts parts, boolean isAutoConfigured, CacheFeatures features) {
@@ -37,15 +40,21 @@ final class CacheExtender {
                 != AbstractCacheManager.class;
     }
 
+    boolean covers(String name) {
+        return isAutoConfigured
+                || features.properties.caching().allManagers()
+                || features.databaseNames.match(name, true) != null
+                || features.nearNames.match(name, true) != null;
+    }
+
     /** Returns the cache itself if no property applies, or it cannot be extended. */
     RedisCache extend(RedisCache cache, boolean isTransactionAware) {
         String name = cache.getName();
         String database = match(CacheFeatures.DATABASE, features.databaseNames, name);
-        String near = match(CacheFeatures.NEAR, features.nearNames, name);
-        if (database == null
-                && near == null
-                && !isAutoConfigured
-                && !features.properties.caching().allManagers()) {
+        String near = database == null
+                ? match(CacheFeatures.NEAR, features.nearNames, name)
+                : features.nearNames.match(name, !isAutoConfigured);
+        if (!covers(name) || cache instanceof LockstepCache || cache instanceof RedisCacheAdapter) {
             return cache;
         }
         try {
@@ -73,10 +82,10 @@ final class CacheExtender {
             for (String pattern : names.patterns()) {
                 String intended = intendedPattern(pattern, name);
                 if (intended != null) {
-                    features.addLimitation(
+                    features.addCaveat(
                             CacheNames.property(group, pattern),
                             name,
-                            "the name differs. If that cache is meant, write " + CacheNames.property(group, intended));
+                            "is not covered. If it is meant, write " + CacheNames.property(group, intended));
                 }
             }
         }
@@ -136,12 +145,12 @@ final class CacheExtender {
                 () -> features.addLimitation(
                         property,
                         cache.getName(),
-                        "its writer does not GET the key that it is given. Compute keys with computePrefixWith instead"));
+                        "its writer does more than GET the key that it is given. Set prefixes and expiries in the RedisCacheConfiguration"));
     }
 
     private RedisCache database(RedisCache cache, String pattern, @Nullable String near, boolean isTransactionAware) {
         CacheDefinition definition = define(cache, near, isTransactionAware);
-        if (definition.probe() != null && !definition.probe().storesPlainStrings()) {
+        if (definition.probe() != null && definition.probe().transformsValues()) {
             throw new IllegalStateException(
                     "its writer does not return the result of a GET unchanged, and a database cache stores"
                             + " values without the writer. Encode values in the cache's serializer instead");
@@ -183,10 +192,11 @@ final class CacheExtender {
                 cache.getName(),
                 cache.getCacheConfiguration(),
                 isCustom
-                        ? WriterParts.of(RedisCacheWriter.nonLockingRedisCacheWriter(shared.factory()))
+                        ? WriterParts.of(RedisCacheWriter.nonLockingRedisCacheWriter(
+                                        shared.factory(), BatchStrategies.scan(1000)))
                                 .writer()
                         : shared.writer(),
-                isCustom ? new WriterProbe(shared.writer(), cache.getName()) : null,
+                isCustom ? new WriterProbe(shared.writer(), shared.factory(), cache.getName()) : null,
                 () -> ordinary(cache, near, true),
                 managerName,
                 shared.factory().lockstep(),

@@ -45,6 +45,7 @@ final class CacheFeatures implements AutoCloseable {
     private final Map<LockstepConnectionFactory, Servers> servers = new ConcurrentHashMap<>();
     private final Map<NearKey, NearValues> nearCaches = new ConcurrentHashMap<>();
     private final Map<String, String> limitations = new ConcurrentSkipListMap<>();
+    private final Map<String, String> caveats = new ConcurrentHashMap<>();
 
     CacheFeatures(
             LockstepCacheProperties properties, Duration callTimeout, @Nullable DatabaseCacheFactory databaseCaches) {
@@ -120,6 +121,18 @@ final class CacheFeatures implements AutoCloseable {
                 && limitations.putIfAbsent(property, "for the cache " + cache + ", " + reason) == null) {
             log.warn("{} has no effect on the cache {}: {}", property, cache, reason);
         }
+    }
+
+    /** Records that a property works, but may do less than the user expects. Warns once for each property. */
+    void addCaveat(String property, String cache, String text) {
+        if (caveats.putIfAbsent(property, "the cache " + cache + " " + text) == null) {
+            log.warn("{}: the cache {} {}", property, cache, text);
+        }
+    }
+
+    @Nullable
+    String caveat(String property) {
+        return caveats.get(property);
     }
 
     /** By property. */

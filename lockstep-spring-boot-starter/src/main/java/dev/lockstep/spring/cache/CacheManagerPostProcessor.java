@@ -26,6 +26,7 @@ import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.interceptor.CacheAspectSupport;
+import org.springframework.cache.interceptor.CacheOperation;
 import org.springframework.cache.interceptor.CacheResolver;
 import org.springframework.cache.interceptor.SimpleCacheResolver;
 import org.springframework.data.redis.cache.RedisCacheManager;
@@ -136,9 +137,19 @@ final class CacheManagerPostProcessor
                 .toList();
     }
 
+    @Override
+    public @Nullable CacheManager managerOf(CacheOperation operation) {
+        String name = operation.getCacheManager();
+        if (!operation.getCacheResolver().isEmpty() || !(name.isEmpty() || beans.containsBean(name))) {
+            return null;
+        }
+        return (name.isEmpty() ? defaultManager() : beans.getBean(name)) instanceof CacheManager manager
+                ? manager
+                : null;
+    }
+
     /** The manager or the resolver of annotations that name neither; null if there is none. */
-    @Nullable
-    Object defaultManager() {
+    private @Nullable Object defaultManager() {
         CacheAspectSupport aspect =
                 beans.getBeanProvider(CacheAspectSupport.class).getIfUnique();
         CacheResolver resolver = aspect == null ? null : aspect.getCacheResolver();

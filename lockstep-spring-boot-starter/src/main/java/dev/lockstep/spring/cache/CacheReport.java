@@ -17,6 +17,8 @@ import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.cache.Cache;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.interceptor.CacheOperation;
+import org.springframework.cache.support.AbstractValueAdaptingCache;
+import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
 import org.springframework.core.env.Environment;
 import org.springframework.data.redis.cache.RedisCache;
 import org.springframework.util.function.SingletonSupplier;
@@ -58,7 +60,8 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
         properties.nearCache().forEach((pattern, near) -> {
             if (!ineffectiveAtStart.obtain().containsKey(CacheNames.property(CacheFeatures.NEAR, pattern))) {
                 boolean isUsed = annotations.obtain().keySet().stream()
-                                .anyMatch(new CacheNames(List.of(pattern))::mayCover)
+                                .anyMatch(name -> pattern.equals(
+                                        managers.features().nearNames.match(name, true)))
                         || managers.features().nearCaches(pattern).findAny().isPresent()
                         || managers.features().databaseNames.matchAll(pattern, true) != null;
                 caches.put(
@@ -72,7 +75,24 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
                 && managers.obstacle() == null) {
             caches.merge("*", "loads its values while Redis is down", (near, outage) -> near + ", " + outage);
         }
+        addCaveats(CacheFeatures.DATABASE, managers.features().databaseNames, caches);
+        addCaveats(CacheFeatures.NEAR, managers.features().nearNames, caches);
         return caches;
+    }
+
+    private void addCaveats(String group, CacheNames names, Map<String, String> caches) {
+        for (String pattern : names.patterns()) {
+            String caveat = managers.features().caveat(CacheNames.property(group, pattern));
+            if (caveat == null
+                    && !CacheNames.hasWildcard(pattern)
+                    && managers.obstacle() == null
+                    && managers.extenderOf(pattern).hasComputedNames) {
+                caveat = "only under this name, and none that the manager derives from it";
+            }
+            if (caveat != null) {
+                caches.merge(pattern, caveat, (text, more) -> text.contains(more) ? text : text + "; " + more);
+            }
+        }
     }
 
     @Override
@@ -104,6 +124,7 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
     }
 
     private void check(String group, CacheNames names, Map<String, String> ineffective) {
+        boolean isDatabase = group.equals(CacheFeatures.DATABASE);
         for (String pattern : names.patterns()) {
             String property = CacheNames.property(group, pattern);
             String obstacle = managers.obstacle();
@@ -112,35 +133,64 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
                 continue;
             }
             Set<Request> requests = requestsOf(names, pattern);
-            if (requests.isEmpty()
-                    && group.equals(CacheFeatures.DATABASE)
-                    && !CacheNames.hasWildcard(pattern)
-                    && !managers.isAutoConfigured()) {
+            if (requests.isEmpty() && isDatabase && !CacheNames.hasWildcard(pattern) && !managers.isAutoConfigured()) {
                 managers.extenderOf(pattern).checkExtensible(pattern);
             }
-            int failed = 0;
+            boolean anyExtended = false;
+            boolean losesEvictions = false;
             for (Request request : requests) {
-                String reason = whyNotExtended(request, group, names);
+                List<Cache> layers = layersOf(request);
+                String reason = layers.isEmpty() ? null : whyNotExtended(request, layers, isDatabase, names);
                 if (reason != null) {
                     managers.features().addLimitation(property, request.name(), reason);
-                    failed++;
+                    losesEvictions |= isDatabase && layers.stream().anyMatch(RedisCache.class::isInstance);
+                } else if (isDatabase) {
+                    checkLayers(property, request.name(), layers);
                 }
+                anyExtended |= reason == null;
             }
             String limitation = managers.features().limitations().get(property);
-            if (limitation != null && failed == requests.size()) {
+            if (limitation != null && (!anyExtended || losesEvictions)) {
                 ineffective.put(property, limitation);
             }
         }
     }
 
-    /** Leaves out annotations with a resolver, whose choice is known only in a call. */
+    /** The cache that an annotation gets, and those that it delegates to. */
+    private static List<Cache> layersOf(Request request) {
+        try {
+            Cache cache = request.manager().getCache(request.name());
+            return cache == null ? List.of() : Delegates.find(cache, Cache.class, Cache.class);
+        } catch (RuntimeException e) {
+            return List.of(); // it may need a tenant; CacheExtender reports what it finds later
+        }
+    }
+
+    private void checkLayers(String property, String name, List<Cache> layers) {
+        for (Cache layer : layers) {
+            if (layer instanceof TransactionAwareCacheDecorator) {
+                managers.features()
+                        .addCaveat(
+                                property,
+                                name,
+                                "gets evictions only after the commit, through a TransactionAwareCacheDecorator. Use the manager's setTransactionAware instead");
+            } else if (layer instanceof AbstractValueAdaptingCache && !(layer instanceof RedisCache)) {
+                managers.features()
+                        .addCaveat(
+                                property,
+                                name,
+                                "is behind a " + layer.getClass().getName() + ", which may return older values");
+            }
+        }
+    }
+
     private Set<Request> requestsOf(CacheNames names, String pattern) {
         Set<Request> requests = new LinkedHashSet<>();
         annotations.obtain().forEach((name, operations) -> {
             if (pattern.equals(names.match(name, !managers.isAutoConfigured()))) {
                 for (CacheOperation operation : operations) {
-                    if (operation.getCacheResolver().isEmpty()
-                            && managerOf(operation) instanceof CacheManager manager) {
+                    CacheManager manager = managers.managerOf(operation);
+                    if (manager != null) {
                         requests.add(new Request(manager, name));
                     }
                 }
@@ -149,34 +199,16 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
         return requests;
     }
 
-    private @Nullable Object managerOf(CacheOperation operation) {
-        String name = operation.getCacheManager();
-        if (name.isEmpty()) {
-            return managers.defaultManager();
-        }
-        return beans.containsBean(name) ? beans.getBean(name) : null;
-    }
-
-    private @Nullable String whyNotExtended(Request request, String group, CacheNames names) {
-        Cache cache;
-        try {
-            cache = request.manager().getCache(request.name());
-        } catch (RuntimeException e) {
-            return null; // it may need a tenant; CacheExtender reports what it finds later
-        }
-        if (cache == null) {
-            return null;
-        }
-        List<Cache> layers = Delegates.find(cache, Cache.class, Cache.class);
+    private @Nullable String whyNotExtended(Request request, List<Cache> layers, boolean isDatabase, CacheNames names) {
         Cache named =
-                layers.stream().filter(RedisCache.class::isInstance).findFirst().orElse(cache);
+                layers.stream().filter(RedisCache.class::isInstance).findFirst().orElse(layers.get(0));
         if (names.match(named.getName(), true) == null) {
             return "its manager names it " + named.getName() + ". Use that name, or a pattern that covers it";
         }
-        boolean wantsNear = group.equals(CacheFeatures.NEAR);
+
         if (layers.stream()
                 .anyMatch(layer -> managers.features().isDatabaseCache(layer)
-                        || (wantsNear && layer instanceof LockstepCache own && own.hasNearCache()))) {
+                        || (!isDatabase && layer instanceof LockstepCache own && own.hasNearCache()))) {
             return null;
         }
         return named instanceof RedisCache && !managers.obstacles().isEmpty()

@@ -18,27 +18,32 @@ final class CustomWriterCache extends LockstepCache {
     private final RedisCache original;
     private final WriterProbe probe;
     private final Outages outages;
-    private final Runnable onRewrittenKey;
+    private final Runnable onBypass;
+    private final boolean hasDatabaseCache;
+
+    /** Whether the writer needs the server for a hit, for example to extend the expiry. */
+    private volatile boolean needsServer;
 
     CustomWriterCache(
             RedisCache original,
             Common common,
             @Nullable NearValues near,
             boolean hasDatabaseCache,
-            Runnable onRewrittenKey) {
+            Runnable onBypass) {
         super(original.getName(), original.getCacheConfiguration(), common, near, hasDatabaseCache);
         this.original = original;
-        this.probe = new WriterProbe(common.writer(), original.getName());
+        this.hasDatabaseCache = hasDatabaseCache;
+        this.probe = new WriterProbe(common.writer(), common.factory(), original.getName());
         this.outages = common.outages();
-        this.onRewrittenKey = onRewrittenKey;
+        this.onBypass = onBypass;
     }
 
-    private boolean rewrites(Object key) {
+    private boolean isUntracked(Object key) {
         byte[] name = nameOf(key);
-        if (Arrays.equals(probe.redisKey(name), name)) {
+        if (!needsServer && Arrays.equals(probe.redisKey(name), name)) {
             return false;
         }
-        onRewrittenKey.run();
+        onBypass.run();
         return true;
     }
 
@@ -46,7 +51,11 @@ final class CustomWriterCache extends LockstepCache {
     @Nullable
     Object decode(byte[] name, byte[] stored) {
         byte[] decoded = probe.decode(name, stored);
-        return decoded == null ? null : super.decode(name, decoded);
+        if (decoded == null) {
+            needsServer = true;
+            return null;
+        }
+        return super.decode(name, decoded);
     }
 
     /** Many writers leave their asynchronous methods unimplemented. */
@@ -57,19 +66,20 @@ final class CustomWriterCache extends LockstepCache {
 
     @Override
     boolean removeOnce(byte[] name) {
-        return new PinnedKeyCache(this, name).evictIfPresent("");
+        new PinnedKeyCache(this, name).evict("");
+        return false; // the writer does not say
     }
 
     @Override
     protected @Nullable Object lookup(Object key) {
-        if (!rewrites(key)) {
+        if (!isUntracked(key)) {
             return super.lookup(key);
         }
         ValueWrapper found = original.get(key);
         return found == null ? null : toStoreValue(found.get());
     }
 
-    /** The writer decides how loads are synchronized, unless Redis is away. */
+    /** The writer decides how loads are synchronized, unless Redis is away, or may have the entry of a database cache. */
     @Override
     @SuppressWarnings("unchecked")
     public <T> @Nullable T get(Object key, Callable<T> loader) {
@@ -78,24 +88,32 @@ final class CustomWriterCache extends LockstepCache {
             return (T) known.get();
         }
         byte[] name = nameOf(key);
-        T value = outages.isAway(name) && !rewrites(key) ? super.get(key, loader) : original.get(key, loader);
+        T value = (hasDatabaseCache || outages.isAway(name)) && !isUntracked(key)
+                ? super.get(key, loader)
+                : original.get(key, loader);
         forget(name);
         return value;
     }
 
     @Override
     public CompletableFuture<ValueWrapper> retrieve(Object key) {
+        if (hasDatabaseCache && !isUntracked(key)) {
+            return super.retrieve(key);
+        }
         return outages.bypasses(nameOf(key)) ? CompletableFuture.completedFuture(null) : original.retrieve(key);
     }
 
     @Override
     public <T> CompletableFuture<T> retrieve(Object key, Supplier<CompletableFuture<T>> loader) {
+        if (hasDatabaseCache && !isUntracked(key)) {
+            return super.retrieve(key, loader);
+        }
         return outages.bypasses(nameOf(key)) ? loader.get() : original.retrieve(key, loader);
     }
 
     @Override
     public void put(Object key, @Nullable Object value) {
-        change(rewrites(key), () -> original.put(key, value), () -> super.put(key, value));
+        change(isUntracked(key), () -> original.put(key, value), () -> super.put(key, value));
     }
 
     @Override
@@ -106,31 +124,31 @@ final class CustomWriterCache extends LockstepCache {
     @Override
     public boolean evictIfPresent(Object key) {
         boolean[] removed = {false};
-        change(
-                mayEvictOthers(key),
-                () -> removed[0] = original.evictIfPresent(key),
-                () -> removed[0] = super.evictIfPresent(key));
+        byte[] name = nameOf(key);
+        Runnable eviction = () -> removed[0] = original.evictIfPresent(key);
+        change(mayEvictOthers(key), eviction, () -> outages.write(scope(), name, eviction));
+        forget(name);
         return removed[0];
     }
 
     /** Some writers take a star in a key for a wildcard. */
     private boolean mayEvictOthers(Object key) {
-        return convertKey(key).contains("*") || rewrites(key);
+        return convertKey(key).contains("*") || isUntracked(key);
     }
 
     @Override
     public void clear() {
-        change(rewrites("*"), original::clear, super::clear);
+        change(isUntracked("*"), original::clear, super::clear);
     }
 
     @Override
     public boolean invalidate() {
-        clear();
+        change(isUntracked("*") || !outages.isAway(nameOf("*")), original::invalidate, super::invalidate);
         return false;
     }
 
-    private void change(boolean keysUnknown, Runnable direct, Runnable tracked) {
-        if (keysUnknown) {
+    private void change(boolean isDirect, Runnable direct, Runnable tracked) {
+        if (isDirect) {
             direct.run();
             forgetAll(scope());
         } else {

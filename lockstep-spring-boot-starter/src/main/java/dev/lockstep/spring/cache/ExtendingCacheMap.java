@@ -1,10 +1,11 @@
 package dev.lockstep.spring.cache;
 
 import java.lang.reflect.Field;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.springframework.cache.Cache;
 import org.springframework.cache.support.AbstractCacheManager;
@@ -26,7 +27,13 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
     private final Map<String, Cache> resolved = new ConcurrentHashMap<>();
 
     /** The manager's overrides may look caches up. Guarded by this. */
-    private boolean resolving;
+    private final Set<String> resolving = new HashSet<>();
+
+    /** Created at a thread's last miss, since the manager's overrides may block, and must not run with this map locked. */
+    private final ThreadLocal<@Nullable Missing> missing = new ThreadLocal<>();
+
+    /** @param cache null while it is being created */
+    private record Missing(String name, @Nullable Cache cache) {}
 
     private ExtendingCacheMap(CacheManagerParts parts, CacheExtender extender) {
         this.parts = parts;
@@ -49,71 +56,98 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
     @SuppressWarnings("ReferenceEquality")
     public @Nullable Cache get(Object name) {
         Cache stored = super.get(name);
-        // Spring looks again, with this map locked, before it adds a missing cache and returns that one.
-        boolean isSettled = stored == null ? !Thread.holdsLock(this) : stored == resolved.get(name);
-        return isSettled ? stored : resolve((String) name);
+        if (stored == null && !Thread.holdsLock(this)) {
+            // Spring now creates the cache. It looks again with this map locked, and prefers what it finds then.
+            prepare((String) name);
+            return null;
+        }
+        return stored != null && stored == resolved.get(name) ? stored : resolve((String) name);
+    }
+
+    private void prepare(String name) {
+        Missing outer = missing.get();
+        if (outer != null && outer.cache() == null) {
+            return;
+        }
+        missing.set(new Missing(name, null));
+        Cache cache = null;
+        try {
+            cache = parts.missingCache(name);
+        } catch (RuntimeException e) {
+            // Spring meets the same failure, unless it only looks the cache up.
+        } finally {
+            missing.set(cache == null ? null : new Missing(name, cache));
+        }
     }
 
     @SuppressWarnings("ReferenceEquality")
     private synchronized @Nullable Cache resolve(String name) {
         Cache stored = super.get(name);
-        if (resolving || (stored != null && stored == resolved.get(name))) {
+        if ((stored != null && stored == resolved.get(name)) || !resolving.add(name)) {
             return stored;
         }
-        resolving = true;
         try {
-            Cache cache = stored == null ? create(name) : extend(stored, () -> undecorated(name));
+            Cache cache = stored == null ? create(name) : extendStored(name, stored);
             if (cache != null) {
                 resolved.put(name, cache);
                 put(name, cache);
             }
             return cache;
         } finally {
-            resolving = false;
+            resolving.remove(name);
         }
     }
 
     private @Nullable Cache create(String name) {
-        Cache missing = parts.missingCache(name);
-        if (missing == null) {
+        Missing prepared = missing.get();
+        missing.remove();
+        Cache cache = prepared != null && prepared.name().equals(name) ? prepared.cache() : parts.missingCache(name);
+        if (cache == null) {
             return null;
         }
-        Cache cache = extend(parts.decorate(missing), () -> missing);
+        Cache decorated = extendAndDecorate(cache);
         parts.addCacheName(name);
-        return cache;
+        return decorated;
     }
 
-    private @Nullable Cache undecorated(String name) {
-        return parts.loadCaches().stream()
+    /** The manager has decorated its initial caches already. The application's own decorator is applied again. */
+    private Cache extendStored(String name, Cache stored) {
+        if (targetOf(stored) instanceof RedisCache || !extender.covers(stored.getName())) {
+            return extendTarget(stored);
+        }
+        Cache undecorated = parts.loadCaches().stream()
                 .filter(cache -> cache.getName().equals(name))
                 .findFirst()
                 .orElseGet(() -> parts.missingCache(name));
+        return undecorated == null ? stored : extendAndDecorate(undecorated);
     }
 
-    private Cache extend(Cache decorated, Supplier<@Nullable Cache> undecorated) {
-        boolean isDeferred = decorated.getClass() == TransactionAwareCacheDecorator.class;
-        Cache target = isDeferred ? ((TransactionAwareCacheDecorator) decorated).getTargetCache() : decorated;
-        if (target instanceof RedisCache cache) {
-            RedisCache extended = extender.extend(cache, isDeferred);
-            return isDeferred && !(extended instanceof RedisCacheAdapter)
-                    ? new TransactionAwareCacheDecorator(extended)
-                    : extended;
-        }
-        return undecorated.get() instanceof RedisCache cache ? redecorate(cache, decorated) : decorated;
-    }
-
-    /** Puts the application's own decorator around the extended cache. A database cache must get evictions before the commit. */
-    private Cache redecorate(RedisCache cache, Cache decorated) {
+    private Cache extendAndDecorate(Cache cache) {
         boolean isTransactionAware = parts.manager().isTransactionAware();
-        RedisCache extended = extender.extend(cache, isTransactionAware);
-        if (extended.equals(cache)) {
-            return decorated;
-        }
+        Cache extended = cache instanceof RedisCache redis ? extender.extend(redis, isTransactionAware) : cache;
+        // A database cache must get its evictions before the commit.
         parts.manager().setTransactionAware(isTransactionAware && !(extended instanceof RedisCacheAdapter));
         try {
-            return parts.decorate(extended);
+            return extendTarget(parts.decorate(extended)); // a decorator may have built another RedisCache
         } finally {
             parts.manager().setTransactionAware(isTransactionAware);
         }
+    }
+
+    private Cache extendTarget(Cache cache) {
+        if (!(targetOf(cache) instanceof RedisCache target)) {
+            return cache;
+        }
+        boolean isDeferred = cache instanceof TransactionAwareCacheDecorator;
+        RedisCache extended = extender.extend(target, isDeferred);
+        return isDeferred && !(extended instanceof RedisCacheAdapter)
+                ? new TransactionAwareCacheDecorator(extended)
+                : extended;
+    }
+
+    private static Cache targetOf(Cache cache) {
+        return cache.getClass() == TransactionAwareCacheDecorator.class
+                ? ((TransactionAwareCacheDecorator) cache).getTargetCache()
+                : cache;
     }
 }

@@ -1,8 +1,10 @@
 package dev.lockstep.spring.database;
 
 import dev.lockstep.spring.internal.CacheNames;
+import dev.lockstep.spring.internal.ExtendedManagers;
 import java.lang.reflect.Method;
 import java.util.Collection;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -24,6 +26,8 @@ import org.springframework.aop.support.StaticMethodMatcher;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.SmartInstantiationAwareBeanPostProcessor;
+import org.springframework.cache.Cache;
+import org.springframework.cache.CacheManager;
 import org.springframework.cache.interceptor.BeanFactoryCacheOperationSourceAdvisor;
 import org.springframework.cache.interceptor.CacheAspectSupport;
 import org.springframework.cache.interceptor.CacheOperation;
@@ -56,6 +60,7 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
     private final ObjectProvider<CacheOperationSource> operations;
     private final ObjectProvider<PlatformTransactionManager> transactions;
     private final Supplier<@Nullable TransactionAttributeSource> attributes;
+    private final Map<List<String>, String> patternByCache = new ConcurrentHashMap<>();
     private final Methods cached;
     private final Methods putting;
     private final Methods changing;
@@ -82,13 +87,12 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
         this.transactions = transactions;
         this.attributes = SingletonSupplier.ofNullable(attributes::getIfUnique); // it is asked with each call
         // Marking a call does an ordinary cache no harm, but moving its transaction would.
-        Map<String, Boolean> known = new ConcurrentHashMap<>();
-        Predicate<String> mayBeCovered = name -> known.computeIfAbsent(name, caches::mayCover);
+        boolean marksAll = caches.patterns().stream().anyMatch(CacheNames::hasWildcard);
+        Predicate<String> mayBeCovered = pattern -> marksAll || !pattern.isEmpty();
         cached = new Methods(one -> isOneOf(one, mayBeCovered));
         putting = new Methods(one -> one instanceof CachePutOperation && isOneOf(one, mayBeCovered));
         needingSuccess = new Methods(one -> FailedChanges.needsSuccess(one) && isOneOf(one, mayBeCovered));
-        changing = new Methods(one -> !(one instanceof CacheableOperation)
-                && isOneOf(one, name -> strict.contains(Objects.toString(caches.match(name, true), ""))));
+        changing = new Methods(one -> !(one instanceof CacheableOperation) && isOneOf(one, strict::contains));
     }
 
     @Override
@@ -223,9 +227,33 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
     }
 
     /** A resolver may choose any cache for an operation that names none. */
-    private static boolean isOneOf(CacheOperation operation, Predicate<String> names) {
+    private boolean isOneOf(CacheOperation operation, Predicate<String> patterns) {
         return operation.getCacheNames().isEmpty()
-                || operation.getCacheNames().stream().anyMatch(names);
+                || operation.getCacheNames().stream().anyMatch(name -> patterns.test(patternOf(operation, name)));
+    }
+
+    /** The pattern that covers the cache of an annotation; empty if none does. Spring asks with the first call of a method. */
+    private String patternOf(CacheOperation operation, String name) {
+        List<String> key = List.of(operation.getCacheManager(), name);
+        String pattern = patternByCache.get(key);
+        if (pattern == null) {
+            String direct = caches.match(name, true);
+            String found =
+                    Objects.toString(direct != null ? direct : caches.match(actualName(operation, name), true), "");
+            pattern = Objects.requireNonNullElse(patternByCache.putIfAbsent(key, found), found);
+        }
+        return pattern;
+    }
+
+    /** A manager may add to the name, or strip from it. */
+    private String actualName(CacheOperation operation, String name) {
+        try {
+            CacheManager manager = beans.getBean(ExtendedManagers.class).managerOf(operation);
+            Cache cache = manager == null ? null : manager.getCache(name);
+            return cache == null ? name : cache.getName();
+        } catch (RuntimeException e) {
+            return name; // Spring's interceptor will meet the same failure
+        }
     }
 
     /** Marks the advisors of this class: a proxy that has one is arranged already. */

@@ -83,15 +83,4 @@ final class CacheGroup {
     boolean isFirst(String topic) {
         return !logged.contains(topic) && logged.add(topic);
     }
-
-    /** How it follows the database's log, in words. Asks no server. */
-    String following() {
-        CacheOpener.OpenCache parts = opener.ifOpen();
-        if (parts == null && opener.failure() instanceof IllegalStateException wrong) {
-            return "not open, so its calls fail: " + wrong.getMessage();
-        }
-        return parts == null
-                ? "not open, since its database was away"
-                : parts.values().followStatus().map(String::valueOf).orElse("follows no log on prepare");
-    }
 }

@@ -68,16 +68,15 @@ final class CacheOpener {
         return known == null ? await(0) : known;
     }
 
-    /** Null if it is not open. Makes no attempt. */
-    @Nullable
-    OpenCache ifOpen() {
-        return parts;
-    }
-
-    /** Why the last attempt that has ended has failed; null if none has. */
-    @Nullable
-    RuntimeException failure() {
-        return failure;
+    /** How it follows the database's log, in words. Asks no server. */
+    String following() {
+        OpenCache parts = this.parts;
+        if (parts == null && failure instanceof IllegalStateException wrong) {
+            return "not open, so its calls fail: " + wrong.getMessage();
+        }
+        return parts == null
+                ? "not open, since its database was away"
+                : parts.values().followStatus().map(String::valueOf).orElse("follows no log on prepare");
     }
 
     /** Completes when the cache is open, or this attempt has failed. */

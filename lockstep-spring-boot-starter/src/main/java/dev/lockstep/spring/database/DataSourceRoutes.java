@@ -48,7 +48,7 @@ final class DataSourceRoutes {
             boolean isThirdParty =
                     !(one instanceof AbstractRoutingDataSource) && Delegates.hasCollectionOf(one, DataSource.class);
             if (isThirdParty && thirdPartyRouter == null) {
-                thirdPartyRouter = used;
+                thirdPartyRouter = one;
             }
             if (isThirdParty || one instanceof AbstractRoutingDataSource) {
                 hasRouter = true;

@@ -107,6 +107,14 @@ final class DatabaseCache implements Cache {
             }
             return found;
         }
+        if (keys.get().plain().isWriterOpaque()) {
+            if (group.isFirst("writer")) {
+                log.warn(
+                        "A call bypasses the cache {}, since its writer does more than GET a key for this caller",
+                        name);
+            }
+            return null;
+        }
         ReadThrough<Object, Object> values = keys.get().view(parts.values(), key.namespace());
         Object whole = key.structured();
         if (group.settings.fillOnPut()) {
@@ -272,23 +280,22 @@ final class DatabaseCache implements Cache {
             }
             return false;
         }
+        // In a transaction, the update may follow the put, as it does with JPA.
+        boolean inTransaction = TransactionSynchronizationManager.isActualTransactionActive();
         Cache ordinary = keys.get().ordinary();
-        if (ordinary != null && !TransactionSynchronizationManager.isActualTransactionActive()) {
+        if (ordinary != null && !inTransaction) {
             change(key);
             ordinary.put(key, value);
             return true;
         }
         ResolvedKey resolved = keys.get().resolve(key);
         PendingLoad load = ManualLoad.take(this, resolved);
-        if (load == null) {
-            return false;
-        }
         try {
-            if (!load.isFullySeen()) {
+            if (load == null || inTransaction || source().isHeld() || !load.isFullySeen()) {
                 if (group.isFirst("put")) {
-                    log.warn(
-                            "Cache.put on the cache {} evicts the key, since Lockstep has not seen its thread load the value from the cache's"
-                                    + " database after the miss. Cache.get(key, loader) also caches loads that it cannot see",
+                    log.info(
+                            "A Cache.put on the cache {} evicts its key. It stores a value only outside of a transaction, after its thread has"
+                                    + " missed the key and queried the cache's database. Cache.get(key, loader) also caches other loads",
                             name);
                 }
                 return false;
@@ -298,7 +305,9 @@ final class DatabaseCache implements Cache {
                 return true;
             }
         } finally {
-            load.giveUp();
+            if (load != null) {
+                load.giveUp();
+            }
         }
         return agreesWith(resolved, value);
     }

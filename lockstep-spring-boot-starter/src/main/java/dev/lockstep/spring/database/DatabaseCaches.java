@@ -125,7 +125,7 @@ final class DatabaseCaches
             if (!group.settings.follow().isEmpty()) {
                 details.put(
                         "cache " + pattern,
-                        (unnamed.contains(pattern) ? "no annotation names it; " : "") + group.following());
+                        (unnamed.contains(pattern) ? "no annotation names it; " : "") + group.opener.following());
             }
         });
         return details;

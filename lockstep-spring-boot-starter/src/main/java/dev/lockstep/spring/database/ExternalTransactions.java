@@ -1,14 +1,18 @@
 package dev.lockstep.spring.database;
 
 import dev.lockstep.readthrough.Changes;
+import java.lang.reflect.Method;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
 import javax.sql.DataSource;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
 
 /**
  * Evicts within transactions that Spring does not manage, such as those of a routing DataSource. Their commit cannot be intercepted, so
@@ -18,11 +22,32 @@ final class ExternalTransactions implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(ExternalTransactions.class);
 
+    /** PostgreSQL's state for a statement in a transaction that has failed. */
+    private static final String ABORTED = "25P02";
+
+    /** Of MySQL and MariaDB. */
+    private static final int TABLE_ACCESS_DENIED = 1142;
+
+    /** Of dynamic-datasource, whose transactions have no connection until their first statement. */
+    private static final @Nullable Method TRANSACTION_ID =
+            findMethod("com.baomidou.dynamic.datasource.tx.TransactionContext", "getXID");
+
     private final JdbcSource source;
     private final RepeatedEvictions repeated = new RepeatedEvictions();
 
     ExternalTransactions(JdbcSource source) {
         this.source = source;
+    }
+
+    private static @Nullable Method findMethod(String type, String name) {
+        ClassLoader classes = ExternalTransactions.class.getClassLoader();
+        return ClassUtils.isPresent(type, classes)
+                ? ReflectionUtils.findMethod(ClassUtils.resolveClassName(type, classes), name)
+                : null;
+    }
+
+    static boolean isRouterTransactionActive() {
+        return TRANSACTION_ID != null && ReflectionUtils.invokeMethod(TRANSACTION_ID, null) != null;
     }
 
     /** Returns whether the keys are now locked and deleted. If not, the caller evicts them, and that is repeated when it must be. */
@@ -47,6 +72,13 @@ final class ExternalTransactions implements AutoCloseable {
             return source.lock(transaction, changes);
         } catch (SQLException e) {
             repeated.add(transaction, cache, eviction); // the application may commit all the same
+            // The user of another schema may have no right on the table of locks.
+            if (ABORTED.equals(e.getSQLState())
+                    || (e.getCause() instanceof SQLException cause
+                            && cause.getErrorCode() == TABLE_ACCESS_DENIED
+                            && !source.isDefaultSchema(transaction))) {
+                return false;
+            }
             throw new DataAccessResourceFailureException(
                     "The cache " + cache.getName() + " could not be prepared for the commit. Roll back: "
                             + e.getMessage(),
@@ -55,19 +87,20 @@ final class ExternalTransactions implements AutoCloseable {
     }
 
     private List<Connection> current() {
-        if (source.inUse() == null
-                && source.open.all().size() == source.open.enlisted().size()) {
+        if (isRouterTransactionActive() && source.inUse() == null) {
             enlist();
         }
         // Otherwise a connection without autocommit may be idle, or belong to a transaction that Spring has suspended.
-        return source.inAutocommit && !TransactionSynchronizationManager.isSynchronizationActive()
+        return source.inAutocommit
+                        && source.inUse() == null
+                        && !TransactionSynchronizationManager.isSynchronizationActive()
                 ? source.open.all().stream()
                         .filter(OpenConnections::isInTransaction)
                         .toList()
                 : source.open.enlisted();
     }
 
-    /** A router's transaction gets its connection with the first statement, which may follow the eviction or be unseen. */
+    /** Gets the transaction's connection, since its first statement may follow the eviction or be unseen. */
     private void enlist() {
         DataSource router = source.routes.thirdPartyRouter();
         if (router == null) {

@@ -184,6 +184,13 @@ final class JdbcSource implements ValueSource {
                         .anyMatch(ConnectionHolder.class::isInstance);
     }
 
+    @Override
+    public boolean isInStaleExternalTransaction() {
+        return known
+                && open.enlisted().stream()
+                        .anyMatch(connection -> !mayKeep(caches.checkConnections(true), connection, true));
+    }
+
     private void eachLoad(Consumer<PendingLoad> action) {
         CachedCall.eachLoad(load -> {
             if (load.source == this) {
@@ -203,16 +210,15 @@ final class JdbcSource implements ValueSource {
      */
     Connection handOut(Pool pool) throws Throwable {
         PrimaryCheck check = check();
-        List<Connection> before = open.all();
+        boolean inRouterTransaction = ExternalTransactions.isRouterTransactionActive();
         while (true) {
             Connection connection = pool.take();
             // A proxy of Spring is not the pool's own anyway, and to ask a lazy one now would make it connect.
             if (isProxyOfSpring(connection)) {
-                return WatchedConnection.of(connection, this, false);
+                return WatchedConnection.of(connection, this, inRouterTransaction);
             }
-            boolean enlisted = !jta
-                    && (inAutocommit || before.contains(connection))
-                    && OpenConnections.isInTransaction(connection);
+            boolean enlisted =
+                    !jta && (inAutocommit || inRouterTransaction) && OpenConnections.isInTransaction(connection);
             if (isOtherProduct(connection)) {
                 eachLoad(PendingLoad::usesOtherDatabase);
                 open.add(connection, false, enlisted);
@@ -221,6 +227,9 @@ final class JdbcSource implements ValueSource {
             if (enlisted || !mayAsk() || !check.discards(connection)) {
                 boolean watched = CachedCall.isLoading() || check.isBehindProxy();
                 open.add(connection, watched, enlisted);
+                if (!enlisted && isInUse()) {
+                    eachLoad(load -> load.takesAnother(connection));
+                }
                 return watched ? WatchedConnection.of(connection, this, enlisted) : connection;
             }
         }

@@ -36,9 +36,9 @@ final class ManualLoad {
         this.load = load;
     }
 
-    /** Begins after a miss. An earlier miss whose queries were followed by no put is taken to have found nothing. */
+    /** Begins after a miss. An earlier miss of the cache whose queries were followed by no put is taken to have found nothing. */
     static void begin(PendingLoad load) {
-        abandon(earlier -> earlier.load.queries() > 0);
+        abandon(earlier -> earlier.load.cache == load.cache && earlier.load.queries() > 0);
         List<ManualLoad> pending = new ArrayList<>(pending());
         if (pending.size() >= MAX_PER_THREAD) {
             load.giveUp();

@@ -17,7 +17,7 @@ final class OpenConnections {
 
     /** @param isEnlisted whether it was in a transaction when it was handed out, which then outlasts {@code close()} */
     void add(Connection connection, boolean isWatched, boolean isEnlisted) {
-        byThread.get().put(connection, new State(isWatched, isEnlisted));
+        stillOpen().put(connection, new State(isWatched, isEnlisted));
     }
 
     List<Connection> all() {
@@ -34,8 +34,7 @@ final class OpenConnections {
     }
 
     private List<Connection> select(Predicate<State> wanted) {
-        Map<Connection, State> open = byThread.get();
-        open.keySet().removeIf(OpenConnections::isClosed);
+        Map<Connection, State> open = stillOpen();
         return open.isEmpty()
                 ? List.of()
                 : open.entrySet().stream()
@@ -45,7 +44,13 @@ final class OpenConnections {
                         .toList();
     }
 
-    static boolean isClosed(Connection connection) {
+    private Map<Connection, State> stillOpen() {
+        Map<Connection, State> open = byThread.get();
+        open.keySet().removeIf(OpenConnections::isClosed);
+        return open;
+    }
+
+    private static boolean isClosed(Connection connection) {
         try {
             // A pool that evicts a connection closes only the driver's.
             return connection.isClosed() || connection.unwrap(Connection.class).isClosed();

@@ -64,7 +64,7 @@ final class PendingLoad {
 
     /** Whether it is certain before the load that the value will not be kept. */
     boolean isInVain() {
-        return older && !apart && !source.mayShow(connections.check, true);
+        return (older && !apart && !source.mayShow(connections.check, true)) || source.isInStaleExternalTransaction();
     }
 
     /** Records a statement's connection. That of a transaction is checked at its commit or the method's end. */
@@ -81,6 +81,11 @@ final class PendingLoad {
                 unasked.add(used);
             }
         }
+    }
+
+    /** Records a connection that the load takes beside that of its transaction. */
+    void takesAnother(Connection other) {
+        unasked.add(other);
     }
 
     /** Records a connection whose statements cannot be seen. */
@@ -215,7 +220,7 @@ final class PendingLoad {
             return source.mayShow(connections.check, older);
         }
         if (asked) {
-            return true;
+            return !(cache.group.settings.strict() && source.isInUnrelatedTransaction());
         }
         return !doubtful
                 && !source.isInUnrelatedTransaction()

@@ -23,6 +23,7 @@ final class PlainEntries extends RedisCache implements ValueCodec<Object>, Defer
     static final Duration MAX_EXPIRY = Duration.ofDays(365);
 
     private final @Nullable WriterProbe probe;
+    private volatile @Nullable Boolean writerTransformsValues;
 
     PlainEntries(CacheDefinition definition) {
         super(definition.name(), definition.writer(), definition.configuration());
@@ -43,6 +44,22 @@ final class PlainEntries extends RedisCache implements ValueCodec<Object>, Defer
     byte[] redisKeyOf(String prefixedKey) {
         byte[] key = serializeCacheKey(prefixedKey);
         return probe == null ? key : Objects.requireNonNullElse(probe.redisKey(key), key);
+    }
+
+    /** Whether the application's own writer would store this thread's values in a way that a database cache cannot reproduce. */
+    boolean isWriterOpaque() {
+        if (probe == null) {
+            return false;
+        }
+        if (probe.redisKey(serializeCacheKey(prefix())) == null) {
+            return true;
+        }
+        Boolean transforms = writerTransformsValues;
+        if (transforms == null) {
+            transforms = probe.transformsValues();
+            writerTransformsValues = transforms;
+        }
+        return transforms;
     }
 
     boolean writerRewrites(String prefix) {

@@ -54,6 +54,11 @@ interface ValueSource extends AutoCloseable {
         return false;
     }
 
+    /** Whether this thread is in a transaction that Spring does not manage, and whose reads may not be cached. */
+    default boolean isInStaleExternalTransaction() {
+        return false;
+    }
+
     /** See {@link ExternalTransactions#evict}. */
     default boolean evictInExternalTransaction(DatabaseCache cache, Eviction eviction) {
         return false;

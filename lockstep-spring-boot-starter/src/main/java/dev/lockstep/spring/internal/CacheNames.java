@@ -54,13 +54,6 @@ public final class CacheNames {
         return match != null ? match : match(stem(pattern), ignoreOptions);
     }
 
-    /** Whether a manager that adds to or strips from the name in an annotation may arrive at a covered name. */
-    public boolean mayCover(String annotated) {
-        String name = withoutOptions(annotated);
-        return patterns.stream()
-                .anyMatch(pattern -> pattern.contains(name) || name.contains(withoutOptions(stem(pattern))));
-    }
-
     public static boolean hasWildcard(String pattern) {
         return pattern.contains("*");
     }

@@ -2,11 +2,13 @@ package dev.lockstep.spring.internal;
 
 import dev.lockstep.client.Lockstep;
 import org.jspecify.annotations.Nullable;
+import org.springframework.cache.CacheManager;
+import org.springframework.cache.interceptor.CacheOperation;
 
 /** What database caches need to know of the application's cache managers. */
 public interface ExtendedManagers {
 
-    /** Why Lockstep has extended no manager; null if it has. The other methods need one. */
+    /** Why Lockstep has extended no manager; null if it has. The next three methods need one. */
     @Nullable
     String obstacle();
 
@@ -18,4 +20,8 @@ public interface ExtendedManagers {
 
     /** Whether the default manager is Spring Boot's. */
     boolean isAutoConfigured();
+
+    /** The manager that an annotation uses; null if it has a resolver, whose choice is known only in a call. */
+    @Nullable
+    CacheManager managerOf(CacheOperation operation);
 }

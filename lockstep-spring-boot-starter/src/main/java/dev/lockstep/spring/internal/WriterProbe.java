@@ -8,40 +8,45 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.data.redis.connection.RedisConnection;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
 
 /**
  * Runs the {@code get} of an application's own cache writer against a stub connection. Such a writer may add a tenant to keys, or decode
  * values, and a cache that answers without it has to know that.
  */
-public record WriterProbe(RedisCacheWriter writer, String cacheName) {
+public record WriterProbe(RedisCacheWriter writer, RedisConnectionFactory factory, String cacheName) {
 
     private static final ThreadLocal<@Nullable Stub> ACTIVE = new ThreadLocal<>();
     private static final byte[] SAMPLE = "lockstep-probe".getBytes(StandardCharsets.UTF_8);
 
     /** What a connection factory must return on this thread; null unless a probe is running. */
-    public static @Nullable RedisConnection connection() {
+    public static @Nullable RedisConnection connection(RedisConnectionFactory asked) {
         Stub stub = ACTIVE.get();
+        if (stub != null && stub.factory != asked) {
+            throw new Abort();
+        }
         return stub == null ? null : stub.as(RedisConnection.class);
     }
 
     /** The Redis key that the writer would GET for the calling thread; null if it reads in another way. */
     public byte @Nullable [] redisKey(byte[] key) {
-        Stub stub = new Stub(null);
+        Stub stub = new Stub(factory, null);
         get(key, stub);
         return stub.key;
     }
 
-    /** What the writer returns if Redis has this value. */
+    /** What the writer returns if Redis has this value; null if it goes on with another command. */
     public byte @Nullable [] decode(byte[] key, byte[] stored) {
-        return get(key, new Stub(stored));
+        return get(key, new Stub(factory, stored));
     }
 
-    /** Whether the writer returns the result of a GET unchanged. */
-    public boolean storesPlainStrings() {
+    /** Whether the writer does more than return the result of a GET. False if it sends nothing, as it may without a tenant. */
+    public boolean transformsValues() {
+        Stub stub = new Stub(factory, SAMPLE);
         try {
-            return Arrays.equals(decode(SAMPLE, SAMPLE), SAMPLE);
+            return !Arrays.equals(get(SAMPLE, stub), SAMPLE) && stub.sawCommand;
         } catch (RuntimeException e) {
-            return false;
+            return stub.sawCommand;
         }
     }
 
@@ -67,11 +72,14 @@ public record WriterProbe(RedisCacheWriter writer, String cacheName) {
     }
 
     private static final class Stub implements InvocationHandler {
+        private final RedisConnectionFactory factory;
         private final byte @Nullable [] reply;
         private byte @Nullable [] key;
+        private boolean sawCommand;
 
         /** @param reply null to abort at the first GET */
-        Stub(byte @Nullable [] reply) {
+        Stub(RedisConnectionFactory factory, byte @Nullable [] reply) {
+            this.factory = factory;
             this.reply = reply;
         }
 
@@ -86,13 +94,17 @@ public record WriterProbe(RedisCacheWriter writer, String cacheName) {
                 case "exists", "isPipelined", "isQueueing", "isClosed", "equals" -> false;
                 case "close" -> null;
                 case "get" -> {
+                    sawCommand = true;
                     key = (byte[]) arguments[0];
                     if (reply == null) {
                         throw new Abort();
                     }
                     yield reply;
                 }
-                default -> throw new Abort();
+                default -> {
+                    sawCommand = true;
+                    throw new Abort();
+                }
             };
         }
     }

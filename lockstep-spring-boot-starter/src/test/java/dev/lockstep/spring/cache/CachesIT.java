@@ -119,9 +119,9 @@ class CachesIT {
         shop("lockstep.near-cache.shopgoods.entries=10").run(application -> {
             CacheManager caches = application.getBean(CacheManager.class);
             caches.getCache("shop:goods").get("apple");
-            assertThat(output).containsOnlyOnce("they do not count for the cache shop:goods");
+            assertThat(output).containsOnlyOnce("lockstep.near-cache.shopgoods: the cache shop:goods is not covered");
             caches.getCache("shop:goods").get("apple");
-            assertThat(output).containsOnlyOnce("write [shop:goods] in their names");
+            assertThat(output).containsOnlyOnce("write lockstep.near-cache.[shop\\:goods]");
         });
     }
 

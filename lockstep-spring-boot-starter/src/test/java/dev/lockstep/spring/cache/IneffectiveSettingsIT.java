@@ -1,7 +1,5 @@
 package dev.lockstep.spring.cache;
 
-import org.springframework.cache.interceptor.CacheAspectSupport;
-import org.springframework.cache.interceptor.AbstractCacheResolver;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.local.LocalDeployment;
@@ -24,6 +22,8 @@ import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.annotation.CachingConfigurer;
 import org.springframework.cache.concurrent.ConcurrentMapCacheManager;
+import org.springframework.cache.interceptor.AbstractCacheResolver;
+import org.springframework.cache.interceptor.CacheAspectSupport;
 import org.springframework.data.redis.cache.RedisCacheManager;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 
@@ -56,7 +56,8 @@ class IneffectiveSettingsIT {
     })
     void anotherPropertyIsNamed(String property, String advice, CapturedOutput output) {
         CachesIT.shop(servers, NEAR, "lockstep.caching.onFailure=fail", property)
-                .run(application -> assertThat(output).contains(WARNING, "ignored lockstep.caching.on-failure:", advice));
+                .run(application ->
+                        assertThat(output).contains(WARNING, "ignored lockstep.caching.on-failure:", advice));
     }
 
     @Test
@@ -69,14 +70,15 @@ class IneffectiveSettingsIT {
 
     @Test
     void theManagerOfAConfigurerIsExtended(CapturedOutput output) {
-        CachesIT.shop(servers, NEAR)
-                .withBean(Configurer.class)
-                .run(application -> {
-CacheManager manager = ((AbstractCacheResolver) application.getBean(CacheAspectSupport.class).getCacheResolver()).getCacheManager();
-assertThat(manager).isExactlyInstanceOf(RedisCacheManager.class);
-assertThat(((LockstepCache) manager.getCache("idle")).hasNearCache()).isTrue();
-assertThat(output).contains("cache idle: near cache of 10 entries").doesNotContain(WARNING);
-});
+        CachesIT.shop(servers, NEAR).withBean(Configurer.class).run(application -> {
+            CacheManager manager = ((AbstractCacheResolver)
+                            application.getBean(CacheAspectSupport.class).getCacheResolver())
+                    .getCacheManager();
+            assertThat(manager).isExactlyInstanceOf(RedisCacheManager.class);
+            assertThat(((LockstepCache) manager.getCache("idle")).hasNearCache())
+                    .isTrue();
+            assertThat(output).contains("cache idle: near cache of 10 entries").doesNotContain(WARNING);
+        });
     }
 
     @Test

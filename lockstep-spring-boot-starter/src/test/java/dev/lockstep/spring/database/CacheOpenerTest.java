@@ -16,13 +16,13 @@ class CacheOpenerTest {
         Iterator<RuntimeException> failures = List.of(
                         new DataAccessResourceFailureException("away"), new IllegalStateException("no publication"))
                 .iterator();
-        DatabaseCache cache = new DatabaseCache("prices", false, () -> null, new CacheOpener(Level.NEVER_OLDER, () -> {
+        CacheOpener cache = new CacheOpener(Level.NEVER_OLDER, () -> {
             throw failures.next();
-        }));
+        });
 
-        assertThatRuntimeException().isThrownBy(cache::values);
+        assertThatRuntimeException().isThrownBy(cache::get);
         assertThat(cache.following()).endsWith("its database was away");
-        assertThatRuntimeException().isThrownBy(cache::values);
+        assertThatRuntimeException().isThrownBy(cache::get);
         assertThat(cache.following()).endsWith("its calls fail: no publication");
     }
 }

@@ -1,12 +1,14 @@
 package dev.lockstep.spring.database;
 
 import dev.lockstep.spring.Tenant;
+import dev.lockstep.spring.internal.PinnedKeyCache;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Base64;
+import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -119,8 +121,11 @@ enum ManagerKind {
             if (arguments != null && arguments.length > 1 && arguments[1] instanceof byte[] key) {
                 String text = prefix.get() + new String(key, StandardCharsets.UTF_8);
                 arguments[1] = text.getBytes(StandardCharsets.UTF_8);
-                if (text.endsWith("-*") && method.getName().equals("remove")) {
-                    delegate.clean((String) arguments[0], (byte[]) arguments[1]);
+                if (text.endsWith("-*") && List.of("remove", "evict").contains(method.getName())) {
+                    new PinnedKeyCache(
+                                    new RedisCache("", delegate, RedisCacheConfiguration.defaultCacheConfig()) {},
+                                    (byte[]) arguments[1])
+                            .invalidate();
                     return null;
                 }
             }

@@ -1,7 +1,5 @@
 package dev.lockstep.spring.database;
 
-import org.springframework.cache.CacheManager;
-import org.springframework.data.redis.core.RedisTemplate;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -21,7 +19,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.cache.Cache;
+import org.springframework.cache.CacheManager;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.data.redis.core.RedisTemplate;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.transaction.support.TransactionTemplate;
 
@@ -82,37 +82,41 @@ class ManualCachingIT {
     }
 
     @Test
-@SuppressWarnings("unchecked")
-void theRecipeOfTheGuideWorksBeforeAndAfter() {
-before(shop.getBean("redisTemplate", RedisTemplate.class), 11);
-after(shop.getBean(CacheManager.class), 11);
-after(shop.getBean(CacheManager.class), 11);
-assertThat(read(cache, 11)).isEqualTo(113);
-}
+    @SuppressWarnings("unchecked")
+    void theRecipeOfTheGuideWorksBeforeAndAfter() {
+        before(shop.getBean("redisTemplate", RedisTemplate.class), 11);
+        after(shop.getBean(CacheManager.class), 11);
+        after(shop.getBean(CacheManager.class), 11);
+        assertThat(read(cache, 11)).isEqualTo(113);
+    }
 
-private void before(RedisTemplate<String, Integer> redis, int id) {
-Integer price = redis.opsForValue().get("price:" + id);
-if (price == null) {
-    price = load(id);
-    redis.opsForValue().set("price:" + id, price);
-}
-update(id, price + 1);
-redis.delete("price:" + id);
-}
+    private void before(RedisTemplate<String, Integer> redis, int id) {
+        Integer price = redis.opsForValue().get("price:" + id);
+        if (price == null) {
+            price = load(id);
+            redis.opsForValue().set("price:" + id, price);
+        }
+        update(id, price + 1);
+        redis.delete("price:" + id);
+    }
 
-private void after(CacheManager cacheManager, int id) {
-Cache prices = cacheManager.getCache("prices");
-Integer price = prices.get(id, () -> load(id));
-update(id, price + 1);
-prices.evict(id);
-}
+    private void after(CacheManager cacheManager, int id) {
+        Cache prices = cacheManager.getCache("prices");
+        Integer price = prices.get(id, () -> load(id));
+        update(id, price + 1);
+        prices.evict(id);
+    }
 
-private Integer load(int id) { return prices.loadDirectly(id); }
+    private Integer load(int id) {
+        return prices.loadDirectly(id);
+    }
 
-private void update(int id, int price) { jdbc.update("update product set price = ? where id = ?", price, id); }
+    private void update(int id, int price) {
+        jdbc.update("update product set price = ? where id = ?", price, id);
+    }
 
-@Test
-void aWriterBetweenLoadAndPutWins() {
+    @Test
+    void aWriterBetweenLoadAndPutWins() {
         assertThat(cache.get(2)).isNull();
         int old = prices.loadDirectly(2);
         Shop.elsewhere(() -> prices.put(2, 1));
@@ -135,6 +139,16 @@ void aWriterBetweenLoadAndPutWins() {
         }
         cache.put(id, -1);
         assertThat(read(cache, id)).isEqualTo(10 * id);
+    }
+
+    @Test
+    void aPutBeforeTheUpdateOfItsTransactionStoresNothing() {
+        assertThat(cache.get(12)).isNull();
+        shop.getBean(TransactionTemplate.class).executeWithoutResult(status -> {
+            cache.put(12, load(12) + 1);
+            status.setRollbackOnly();
+        });
+        assertThat(read(cache, 12)).isEqualTo(120);
     }
 
     @Test

@@ -14,12 +14,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.aopalliance.intercept.MethodInterceptor;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.cache.Cache;
@@ -33,6 +35,7 @@ import org.springframework.data.redis.cache.RedisCache;
 import org.springframework.data.redis.cache.RedisCacheConfiguration;
 import org.springframework.data.redis.cache.RedisCacheManager;
 import org.springframework.data.redis.cache.RedisCacheWriter;
+import org.springframework.data.redis.connection.RedisConnection;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.serializer.RedisSerializationContext;
 import org.springframework.data.redis.serializer.RedisSerializer;
@@ -132,8 +135,8 @@ class OwnManagersIT {
             prices.raiseAll();
             assertThat(Tenant.call("a", () -> prices.of(1))).isEqualTo(11);
             assertThat(shop.getBean("lockstepCacheReport", EffectiveSettings.class)
-                            .ineffectiveProperties()
-                            .get("lockstep.cache.prices"))
+                            .caches()
+                            .get("prices"))
                     .contains("lockstep.cache.[prices\\:*]");
         });
     }
@@ -151,16 +154,8 @@ class OwnManagersIT {
                         NEVER_OLDER,
                         NEAR)
                 .run(shop -> {
-                    Shop.Prices prices = shop.getBean(Shop.Prices.class);
                     Cache names = Shop.cache(shop, "names");
-                    Shop.fill(Shop.cache(shop, "prices"), 1, () -> prices.of(1));
-                    prices.change(1, 11, () -> {
-                        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
-                            @Override
-                            public void afterCommit() {
-                                assertThat(Shop.elsewhere(() -> prices.of(1))).isEqualTo(11);
-                            }
-                        });
+                    changeAndReadAtCommit(shop, () -> {
                         names.put("k", "v");
                         assertThat(names.get("k")).isNull();
                     });
@@ -184,6 +179,61 @@ class OwnManagersIT {
         shop(encoding, NEVER_OLDER)
                 .run(shop ->
                         assertThat(shop).getFailure().hasMessageContainingAll("lockstep.cache.prices", "serializer"));
+    }
+
+    @Test
+    void aWriterThatExtendsExpiriesKeepsItsHits() {
+        shop(
+                        factory -> {
+                            ProxyFactory writer =
+                                    new ProxyFactory(RedisCacheWriter.nonLockingRedisCacheWriter(factory));
+                            writer.addAdvice((MethodInterceptor) call -> {
+                                Object result = call.proceed();
+                                if (result instanceof byte[]) {
+                                    try (RedisConnection connection = factory.getConnection()) {
+                                        connection.keyCommands().expire((byte[]) call.getArguments()[1], 60);
+                                    }
+                                }
+                                return result;
+                            });
+                            return new RedisCacheManager((RedisCacheWriter) writer.getProxy(), ONE_COLON);
+                        },
+                        NEAR)
+                .run(shop -> {
+                    Cache names = Shop.cache(shop, "names");
+                    Shop.fill(names, "k", () -> names.put("k", "v"));
+                    assertThat(shop.getBean("lockstepCacheReport", EffectiveSettings.class)
+                                    .ineffectiveProperties())
+                            .containsKey("lockstep.near-cache.names");
+                });
+    }
+
+    @Test
+    void annotationsReachACacheThatTheManagerRenames() {
+        shop(
+                        factory ->
+                                new RedisCacheManager(RedisCacheWriter.nonLockingRedisCacheWriter(factory), ONE_COLON) {
+                                    @Override
+                                    public Cache getCache(String name) {
+                                        return super.getCache("shop_" + name);
+                                    }
+                                },
+                        "lockstep.cache.[shop_*].database=never-older")
+                .run(shop -> changeAndReadAtCommit(shop, () -> {}));
+    }
+
+    private static void changeAndReadAtCommit(ConfigurableApplicationContext shop, Runnable inTransaction) {
+        Shop.Prices prices = shop.getBean(Shop.Prices.class);
+        Shop.fill(Shop.cache(shop, "prices"), 1, () -> prices.of(1));
+        prices.change(1, 11, () -> {
+            TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+                @Override
+                public void afterCommit() {
+                    assertThat(Shop.elsewhere(() -> prices.of(1))).isEqualTo(11);
+                }
+            });
+            inTransaction.run();
+        });
     }
 
     @Test

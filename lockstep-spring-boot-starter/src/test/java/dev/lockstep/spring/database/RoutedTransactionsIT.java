@@ -31,6 +31,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Primary;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
 import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.TransactionTemplate;
@@ -251,6 +252,35 @@ class RoutedTransactionsIT {
         }
         Shop.fill(checked, 11, () -> checked.get(11, () -> prices.loadDirectly(11)));
         Shop.fill(cache, 11, () -> cache.get(11, () -> 1));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aLazyProxyOrAPoolWithoutAutocommitHidesNoTransaction(boolean lazy) throws Exception {
+        try (DruidDataSource pool = pool(Shop.database())) {
+            pool.setDefaultAutoCommit(lazy);
+            DynamicRoutingDataSource router = new DynamicRoutingDataSource(List.of());
+            router.addDataSource("master", pool);
+            try (ConfigurableApplicationContext other = Shop.start(
+                    redis,
+                    lazy ? new LazyConnectionDataSourceProxy(router) : router,
+                    Shop.class,
+                    "spring.cache.redis.key-prefix=" + lazy + ":",
+                    "lockstep.database.create-tables=true",
+                    "lockstep.cache.prices.database=never-older")) {
+                Shop.Prices service = other.getBean(Shop.Prices.class);
+                Shop.fill(Shop.cache(other, "prices"), 1, () -> service.of(1));
+                inRouterTransaction(true, () -> {
+                    service.changeWithoutTransaction(1, 1);
+                    assertThat(Shop.elsewhere(() -> service.of(1))).isEqualTo(10);
+                });
+                inRouterTransaction(false, () -> {
+                    other.getBean(JdbcTemplate.class).update("update product set price = 1 where id = 2");
+                    assertThat(service.of(2)).isEqualTo(1);
+                });
+                assertThat(List.of(service.of(1), service.of(2))).containsExactly(1, 20);
+            }
+        }
     }
 
     @Configuration(proxyBeanMethods = false)
