@@ -160,6 +160,12 @@
       <artifactId>dynamic-datasource-spring</artifactId>
       <version>4.5.0</version>
       <scope>test</scope>
+      <exclusions>
+        <exclusion>
+          <groupId>org.springframework</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
     </dependency>
     <dependency>
       <groupId>dev.lockstep</groupId>
