@@ -20,6 +20,14 @@
   <dependencyManagement>
     <dependencies>
       <dependency>
+        <!-- The tests need a newer one than Spring Boot 3.3 has. -->
+        <groupId>org.junit</groupId>
+        <artifactId>junit-bom</artifactId>
+        <version>6.1.3</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <dependency>
         <groupId>org.springframework.boot</groupId>
         <artifactId>spring-boot-dependencies</artifactId>
         <version>${boot}</version>

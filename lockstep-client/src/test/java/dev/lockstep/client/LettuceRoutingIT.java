@@ -199,10 +199,10 @@ class LettuceRoutingIT {
                 type.getMethod("ex", Duration.class)
                         .invoke(type.getConstructor().newInstance(), Duration.ofHours(1));
             case "List" -> {
-                JsonValue one =
-                        implement(JsonValue.class, (self, called, arguments) -> ByteBuffer.wrap(new byte[] {'1'}));
+                // Not a JsonValue, which the lambda's signature would name: Lettuce 6.3 lacks it.
+                Object one = implement(JsonValue.class, (self, called, arguments) -> ByteBuffer.wrap(new byte[] {'1'}));
                 yield KEYS.stream()
-                        .map(key -> new JsonMsetArgs<>(key, JsonPath.ROOT_PATH, one))
+                        .<Object>map(key -> new JsonMsetArgs<>(key, JsonPath.ROOT_PATH, (JsonValue) one))
                         .toList();
             }
             case "KeyStreamingChannel", "KeyValueStreamingChannel" ->

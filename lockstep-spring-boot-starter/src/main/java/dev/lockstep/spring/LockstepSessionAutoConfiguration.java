@@ -56,7 +56,7 @@ public class LockstepSessionAutoConfiguration {
                     handler,
                     properties.session().propagation(),
                     () -> SessionFactories.of(beans),
-                    forwarded::getIfAvailable);
+                    forwarded.getIfAvailable());
         }
     }
 

@@ -16,6 +16,7 @@ import org.springframework.context.annotation.Primary;
 import org.springframework.core.type.AnnotatedTypeMetadata;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.util.ClassUtils;
 
 /**
  * Adds a primary connection factory for Redisson's servers. Redisson's beans stay as they are, so the order of auto-configurations does
@@ -38,7 +39,9 @@ class RedissonConfiguration {
 
     static boolean isRedisson(@Nullable Class<?> factory) {
         return factory != null
-                && factory.getName().equals("org.redisson.spring.data.connection.RedissonConnectionFactory");
+                && ClassUtils.getUserClass(factory)
+                        .getName()
+                        .equals("org.redisson.spring.data.connection.RedissonConnectionFactory");
     }
 
     static boolean isReplaced(Class<?> factory, ListableBeanFactory beans) {

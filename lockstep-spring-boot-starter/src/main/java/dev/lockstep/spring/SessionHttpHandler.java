@@ -6,11 +6,14 @@ import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.springframework.core.io.buffer.DataBuffer;
 import org.springframework.http.HttpCookie;
+import org.springframework.http.HttpHeaders;
 import org.springframework.http.ResponseCookie;
 import org.springframework.http.server.reactive.HttpHandler;
 import org.springframework.http.server.reactive.ServerHttpRequest;
+import org.springframework.http.server.reactive.ServerHttpRequestDecorator;
 import org.springframework.http.server.reactive.ServerHttpResponse;
 import org.springframework.http.server.reactive.ServerHttpResponseDecorator;
+import org.springframework.util.function.SingletonSupplier;
 import org.springframework.web.server.adapter.ForwardedHeaderTransformer;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
@@ -26,14 +29,14 @@ final class SessionHttpHandler implements HttpHandler {
     private final HttpHandler handler;
     private final Propagation propagation;
     private final Supplier<SessionFactories> factories;
-    private final Supplier<@Nullable ForwardedHeaderTransformer> forwarded;
+    private final @Nullable ForwardedHeaderTransformer forwarded;
 
-    /** @param forwarded restores the request as the user sent it to a proxy; supplies null if there is none */
+    /** @param forwarded restores the request as the user sent it to a proxy; null if there is none */
     SessionHttpHandler(
             HttpHandler handler,
             Propagation propagation,
             Supplier<SessionFactories> factories,
-            Supplier<@Nullable ForwardedHeaderTransformer> forwarded) {
+            @Nullable ForwardedHeaderTransformer forwarded) {
         this.handler = handler;
         this.propagation = propagation;
         this.factories = factories;
@@ -55,17 +58,33 @@ final class SessionHttpHandler implements HttpHandler {
         return cookie == null ? null : cookie.getValue();
     }
 
+    /** Copies the headers now, since Spring 6.1 removes the forwarded ones from the request itself. */
+    private Supplier<ServerHttpRequest> beforeProxy(ServerHttpRequest request) {
+        ForwardedHeaderTransformer transformer = forwarded;
+        if (transformer == null) {
+            return () -> request;
+        }
+        HttpHeaders headers = new HttpHeaders();
+        request.getHeaders().forEach(headers::addAll);
+        return SingletonSupplier.of(() -> transformer.apply(new ServerHttpRequestDecorator(request) {
+            @Override
+            public HttpHeaders getHeaders() {
+                return headers;
+            }
+        }));
+    }
+
     /** A response that adds the new token as the last step before its headers are sent: after a web session was saved. */
     private final class TokenResponse extends ServerHttpResponseDecorator {
 
         private final RequestSession session;
-        private final ServerHttpRequest request;
+        private final Supplier<ServerHttpRequest> original;
         private volatile boolean writing;
 
         TokenResponse(ServerHttpResponse response, RequestSession session, ServerHttpRequest request) {
             super(response);
             this.session = session;
-            this.request = request;
+            this.original = beforeProxy(request);
         }
 
         @Override
@@ -110,17 +129,12 @@ final class SessionHttpHandler implements HttpHandler {
             if (propagation == Propagation.HEADER) {
                 getHeaders().set(RequestSession.HEADER, news);
             } else {
-                ServerHttpRequest seen = asTheUserSentIt();
+                ServerHttpRequest seen = original.get();
                 boolean secure = "https".equalsIgnoreCase(seen.getURI().getScheme());
                 ResponseCookie cookie = SessionCookie.of(
                         news, secure, seen.getPath().contextPath().value());
                 getCookies().set(cookie.getName(), cookie); // in place of an earlier one, if there was an error since
             }
-        }
-
-        private ServerHttpRequest asTheUserSentIt() {
-            ForwardedHeaderTransformer transformer = forwarded.get();
-            return transformer == null ? request : transformer.apply(request);
         }
     }
 }

@@ -28,6 +28,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.springframework.boot.SpringBootVersion;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.data.redis.RedisConnectionDetails;
 import org.springframework.boot.context.properties.bind.Binder;
@@ -259,7 +260,8 @@ class PropertiesTest {
         assertThat(server.seeds()).containsExactly(new NodeAddress("10.0.0.1", 6380));
         assertThat(server.username()).isEqualTo("app");
         assertThat(server.password()).isEqualTo("s3cret");
-        assertThat(server.database()).isEqualTo(3);
+        // Spring Boot takes the database from the URL since 3.5.
+        assertThat(server.database()).isEqualTo(SpringBootVersion.getVersion().matches("3\\.[34]\\..*") ? 0 : 3);
         assertThat(server.clientName()).isEqualTo("shop");
         assertThat(server.connectTimeout()).isEqualTo(Duration.ofSeconds(2));
 
@@ -335,6 +337,7 @@ class PropertiesTest {
         all.remove("ssl"); // of Spring Boot 2, refused by later ones
         all.removeIf(name -> name.startsWith("listener.")); // for the container of listeners, which stays as it is
         all.remove("masterreplica.nodes"); // counts, but Spring Boot 3.5 lacks it
+        all.remove("lettuce.read-from"); // counts, but is new in Spring Boot 3.5
         assertThat(all)
                 .containsExactlyInAnyOrder(
                         "client-name",
@@ -343,7 +346,6 @@ class PropertiesTest {
                         "connect-timeout",
                         "database",
                         "host",
-                        "lettuce.read-from",
                         "password",
                         "port",
                         "repositories.enabled",

@@ -21,11 +21,11 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.function.ThrowingConsumer;
 import org.junit.jupiter.api.parallel.ResourceLock;
-import org.springframework.beans.factory.support.AbstractBeanDefinition;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.cache.CacheAutoConfiguration;
 import org.springframework.cache.annotation.EnableCaching;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettucePoolingClientConfiguration;
@@ -134,12 +134,14 @@ class SpringDataIT {
                 .withConfiguration(
                         AutoConfigurations.of(CacheAutoConfiguration.class, LockstepCacheAutoConfiguration.class))
                 .withUserConfiguration(Caching.class)
-                // Beside a default candidate, Spring Boot would make no factory.
-                .withBean(
-                        POOLED,
-                        LettuceConnectionFactory.class,
-                        this::pooled,
-                        bean -> ((AbstractBeanDefinition) bean).setDefaultCandidate(false))
+                // After the auto-configurations, or Spring Boot would make no factory.
+                .withInitializer(context ->
+                        context.addBeanFactoryPostProcessor(beans -> ((GenericApplicationContext) context)
+                                .registerBean(
+                                        POOLED,
+                                        LettuceConnectionFactory.class,
+                                        this::pooled,
+                                        bean -> bean.setAutowireCandidate(false))))
                 .withPropertyValues(
                         "lockstep.enabled=" + lockstep,
                         "lockstep.view=session",
