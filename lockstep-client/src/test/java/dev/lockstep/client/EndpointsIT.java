@@ -1,5 +1,6 @@
 package dev.lockstep.client;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -188,8 +189,9 @@ class EndpointsIT {
         Lockstep cache = shared.connect(shared.endpoint(EndpointKind.ENVOY, shared.first));
         String refuses = "return redis.error_reply('ERR Connection refused')";
         assumeThat(shared.first.command("COMMAND", "INFO", "EVAL_RO")).isNotEqualTo(Collections.singletonList(null));
-        RedisFuture<Object> waiting =
-                cache.primary().async().evalReadOnly(refuses, ScriptOutputType.VALUE, new String[] {"dead"});
+        RedisFuture<Object> waiting = cache.primary()
+                .async()
+                .evalReadOnly(refuses.getBytes(UTF_8), ScriptOutputType.VALUE, new String[] {"dead"});
         await().until(() -> cache.trouble() != null);
         long held = cache.stats().callsHeld();
 
@@ -216,7 +218,7 @@ class EndpointsIT {
         assertThatThrownBy(() -> cache.primary()
                         .sync()
                         .evalReadOnly(
-                                "return redis.error_reply('ERR Connection timed out')",
+                                "return redis.error_reply('ERR Connection timed out')".getBytes(UTF_8),
                                 ScriptOutputType.VALUE,
                                 new String[] {"large"}))
                 .isInstanceOf(RedisCommandTimeoutException.class)

@@ -102,6 +102,8 @@ class LettuceRoutingIT {
                         .filter(api -> api.getName().equals(method.getName())
                                 && Arrays.equals(api.getParameterTypes(), method.getParameterTypes()))
                         .limit(1))
+                // Lettuce 6.3 overrides these only to send their read-only variants.
+                .filter(method -> !method.getName().startsWith("georadius"))
                 // Lettuce sends all search commands to any one node, so those that take only text stand for the others.
                 .filter(method -> !method.getName().startsWith("ft")
                         || Stream.of(method.getParameterTypes()).allMatch(type -> type.isInstance("")));

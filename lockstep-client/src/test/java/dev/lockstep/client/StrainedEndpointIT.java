@@ -26,7 +26,7 @@ class StrainedEndpointIT {
     @Test
     void aSlowHandshakeGetsMoreTimeUnlessTheUserHasSetALimit() {
         try (LocalDeployment redis = LocalRedis.standalone().links(true).start()) {
-            redis.clientLink(redis.primary()).slow(Duration.ofMillis(350)); // a handshake has two round trips
+            redis.clientLink(redis.primary()).slow(Duration.ofMillis(550)); // one round trip exceeds a second
             String uri = redis.uri() + "?socketTimeout=5s";
 
             try (Lockstep cache =
