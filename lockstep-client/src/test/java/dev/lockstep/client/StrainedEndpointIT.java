@@ -26,8 +26,8 @@ class StrainedEndpointIT {
     @Test
     void aSlowHandshakeGetsMoreTimeUnlessTheUserHasSetALimit() {
         try (LocalDeployment redis = LocalRedis.standalone().links(true).start()) {
-            redis.clientLink(redis.primary()).slow(Duration.ofMillis(550)); // one round trip exceeds a second
-            String uri = redis.uri() + "?socketTimeout=5s";
+            redis.clientLink(redis.primary()).slow(Duration.ofMillis(350)); // HELLO and SELECT are two round trips
+            String uri = redis.uri() + "/1?socketTimeout=5s";
 
             try (Lockstep cache =
                     Lockstep.builder(Deployment.parse(uri + "&timeout=60s")).connect()) {

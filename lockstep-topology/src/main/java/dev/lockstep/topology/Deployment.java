@@ -258,7 +258,7 @@ public final class Deployment {
             uri.withSsl(true).withVerifyPeer(tls.verifyPeer());
         }
         RedisURI built = login.credentials().addTo(uri, settings.connectTimeout).build();
-        if (!settings.greeted) {
+        if (!settings.greeted || !NewerLettuceOptions.TOLERATES_REFUSED_SETINFO) {
             built.setLibraryName("");
             built.setLibraryVersion("");
         }
