@@ -28,14 +28,13 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
 
     private record Request(CacheManager manager, String name) {}
 
-    private final ConfigurableListableBeanFactory beans;
     private final Environment environment;
     private final CacheManagerPostProcessor managers;
     private final SingletonSupplier<Map<String, List<CacheOperation>>> annotations;
     private final SingletonSupplier<Map<String, String>> ineffectiveAtStart = SingletonSupplier.of(this::check);
 
     CacheReport(ConfigurableListableBeanFactory beans, Environment environment, CacheManagerPostProcessor managers) {
-        this.beans = beans;
+
         this.environment = environment;
         this.managers = managers;
         annotations = SingletonSupplier.of(() -> AnnotatedNames.in(beans));
