@@ -78,7 +78,7 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
             }
         }
         ClientProperties client = beans.getBean(ClientProperties.class);
-        if (allCreated) {
+        if (allCreated || !factories.isEmpty()) {
             ignored.putAll(
                     factories.isEmpty()
                             ? IgnoredSettings.withoutFactory(context.getEnvironment())
@@ -109,7 +109,8 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
         }
         if (RedissonConfiguration.isReplaced(type, beans)) {
             List<String> users = Stream.of(beans.getDependentBeans(name))
-                    .filter(user -> !user.equals(RedissonConfiguration.BEAN))
+                    .filter(user -> !user.equals(RedissonConfiguration.BEAN)
+                            && !List.of(beans.getDependenciesForBean(user)).contains(RedissonConfiguration.BEAN))
                     .toList();
             return users.isEmpty()
                     ? "replaced by " + RedissonConfiguration.BEAN

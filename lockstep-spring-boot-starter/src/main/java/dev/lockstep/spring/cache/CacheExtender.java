@@ -198,9 +198,10 @@ final class CacheExtender {
                         : shared.writer(),
                 isCustom ? new WriterProbe(shared.writer(), shared.factory(), cache.getName()) : null,
                 () -> ordinary(cache, near, true),
+                ordinary(cache, null, true),
                 managerName,
                 shared.factory().lockstep(),
                 isTransactionAware,
-                hasComputedNames);
+                isAutoConfigured);
     }
 }

@@ -69,8 +69,11 @@ final class CacheFeatures implements AutoCloseable {
     LockstepCache.Common commonOf(RedisCacheWriter writer) {
         WriterParts parts = WriterParts.of(writer);
         if (!(parts.factory() instanceof LockstepConnectionFactory factory)) {
-            throw new IllegalStateException(
-                    "its " + parts.factory().getClass().getSimpleName() + " does not use Lockstep");
+            String type = parts.factory().getClass().getSimpleName();
+            throw new IllegalStateException("its " + type + " does not use Lockstep. "
+                    + (type.startsWith("Redisson")
+                            ? "Set lockstep.replace-redisson-factory=true"
+                            : "Give it a LettuceConnectionFactory that is a bean"));
         }
         Servers shared = servers.computeIfAbsent(
                 factory,

@@ -58,15 +58,17 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
         Map<String, String> caches = new TreeMap<>();
         properties.nearCache().forEach((pattern, near) -> {
             if (!ineffectiveAtStart.obtain().containsKey(CacheNames.property(CacheFeatures.NEAR, pattern))) {
-                boolean isUsed = annotations.obtain().keySet().stream()
+                boolean isUsed = AnnotatedNames.read(annotations.obtain()).stream()
                                 .anyMatch(name -> pattern.equals(
                                         managers.features().nearNames.match(name, true)))
-                        || managers.features().nearCaches(pattern).findAny().isPresent()
+                        || managers.features()
+                                .nearCaches(pattern)
+                                .anyMatch(values -> values.stats().misses() > 0)
                         || managers.features().databaseNames.matchAll(pattern, true) != null;
                 caches.put(
                         pattern,
                         "near cache of " + near.entries() + " entries"
-                                + (isUsed ? "" : " (unused so far: no annotation names it)"));
+                                + (isUsed ? "" : " (unused so far: no @Cacheable names it)"));
             }
         });
         if (properties.caching().allManagers()

@@ -15,6 +15,8 @@ import dev.lockstep.spring.internal.ExtendedManagers;
 import dev.lockstep.spring.internal.HealthDetails;
 import java.sql.SQLException;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -28,6 +30,7 @@ import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.cache.Cache;
+import org.springframework.cache.interceptor.CacheOperation;
 import org.springframework.core.env.Environment;
 import org.springframework.dao.DataAccessException;
 import org.springframework.dao.DataAccessResourceFailureException;
@@ -49,6 +52,7 @@ final class DatabaseCaches
     private final ExtendedManagers managers;
     private final Map<String, CacheGroup> groups = new LinkedHashMap<>();
     private volatile Set<String> unnamed = Set.of();
+    private volatile Set<String> unread = Set.of();
 
     DatabaseCaches(
             ConfigurableListableBeanFactory beans,
@@ -98,7 +102,7 @@ final class DatabaseCaches
                             + (settings.rollout() ? ", rollout" : "")
                             + (settings.fillOnPut() ? ", fill-on-put" : "")
                             + (settings.strict() ? ", strict" : "")
-                            + (unnamed.contains(pattern) ? " (no annotation names it)" : ""));
+                            + (unread.contains(pattern) ? " (no @Cacheable names it)" : ""));
         });
         return caches;
     }
@@ -221,11 +225,10 @@ final class DatabaseCaches
                     + ", but @EnableCaching has mode = ASPECTJ. Expected AdviceMode.PROXY, its default");
         }
         openAll();
-        Set<String> annotated = AnnotatedNames.in(beans).keySet();
-        unnamed = groups.keySet().stream()
-                .filter(pattern ->
-                        annotated.stream().allMatch(name -> new CacheNames(List.of(pattern)).match(name, true) == null))
-                .collect(Collectors.toUnmodifiableSet());
+        Map<String, List<CacheOperation>> operations = AnnotatedNames.in(beans);
+        Set<String> annotated = operations.keySet();
+        unnamed = patternsWithout(annotated);
+        unread = patternsWithout(AnnotatedNames.read(operations));
         for (CacheGroup group : groups.values()) {
             if (unnamed.contains(group.pattern) && !group.settings.fillOnPut()) {
                 log.warn(
@@ -235,6 +238,13 @@ final class DatabaseCaches
                         annotated);
             }
         }
+    }
+
+    private Set<String> patternsWithout(Collection<String> caches) {
+        CacheNames names = names();
+        Set<String> rest = new HashSet<>(groups.keySet());
+        caches.forEach(cache -> rest.remove(names.match(cache, true)));
+        return rest;
     }
 
     /** Tells what is wrong with all of them, so that one more start is enough. */

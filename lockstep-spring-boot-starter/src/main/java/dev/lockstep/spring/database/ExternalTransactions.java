@@ -60,7 +60,8 @@ final class ExternalTransactions implements AutoCloseable {
             }
         }
         if (!locked || eviction.plain() != null) {
-            transactions.forEach(transaction -> repeated.add(transaction, cache, eviction));
+            Eviction unprotected = locked ? new Eviction(List.of(), null, eviction.plain()) : eviction;
+            transactions.forEach(transaction -> repeated.add(transaction, cache, unprotected));
         }
         return locked;
     }

@@ -281,6 +281,11 @@ final class JdbcSource implements ValueSource {
     }
 
     @Override
+    public boolean routesReadsToReplicas() {
+        return driverRoutes || (routes.hasRouter() && routes.thirdPartyRouter() == null);
+    }
+
+    @Override
     public boolean hasOtherServers() {
         return driverRoutes || routes.hasRouter();
     }

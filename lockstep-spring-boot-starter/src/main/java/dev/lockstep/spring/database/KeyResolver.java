@@ -2,6 +2,7 @@ package dev.lockstep.spring.database;
 
 import dev.lockstep.readthrough.Namespace;
 import dev.lockstep.readthrough.ReadThrough;
+import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.KeyLayout;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Named;
@@ -10,6 +11,7 @@ import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.DeferredEvictions;
 import dev.lockstep.spring.internal.PinnedKeyCache;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Base64;
@@ -48,8 +50,8 @@ final class KeyResolver {
 
     private final KeyLayout layout;
     private final List<KeyLayout> evictedLayouts;
+    private final boolean isSwitching;
     private final boolean evictsPlain;
-    private final boolean clearsPlain;
     private final boolean hasRootFormat;
     private final boolean follows;
     private final boolean followsColumn;
@@ -72,7 +74,7 @@ final class KeyResolver {
         this.serverVariant = serverVariant;
         stem = CacheNames.withoutOptions(CacheNames.stem(group.pattern));
         plain = new PlainEntries(definition);
-        plainEvictions = prepares ? definition.ordinary().get() : plain;
+        plainEvictions = prepares ? definition.ordinary().get() : definition.evictor();
         Cache springs =
                 definition.isTransactionAware() ? new TransactionAwareCacheDecorator(plainEvictions) : plainEvictions;
         ordinary = prepares ? springs : null;
@@ -80,10 +82,10 @@ final class KeyResolver {
                 || root.plain.getCacheConfiguration().getValueSerializationPair()
                         == definition.configuration().getValueSerializationPair();
         layout = settings.keyLayout();
-        evictsPlain = ordinary != null || settings.rollout();
-        // Spring's pattern for role: also clears role:1:, which an exact name leaves an ordinary cache.
-        clearsPlain = evictsPlain || (definition.hasComputedNames() && !CacheNames.hasWildcard(group.pattern));
-        evictedLayouts = evictsPlain || settings.layoutRollout() ? List.of(KeyLayout.values()) : List.of(layout);
+        isSwitching = ordinary != null || settings.rollout();
+        // Applications also read Spring's keys by template, and rely on evictions to remove them.
+        evictsPlain = isSwitching || !definition.isAutoConfigured();
+        evictedLayouts = isSwitching || settings.layoutRollout() ? List.of(KeyLayout.values()) : List.of(layout);
         follows = ordinary == null && !settings.follow().isEmpty();
         followsColumn = follows && String.join(",", settings.follow()).matches("(?s).*\\(\\s*[^*\\s].*");
         unfollowedLogged = root != null ? root.unfollowedLogged : new AtomicBoolean(!followsColumn);
@@ -203,8 +205,6 @@ final class KeyResolver {
         if (key == null && matchesOtherPrefixes(prefix)) {
             namespaces.addAll(evictionOfAllPrefixes().namespaces());
         }
-        // At the commit, the application's writer may no longer know the tenant.
-        DeferredEvictions springs = plain.writerRewrites(prefix) ? plain : plainEvictions;
         boolean isPattern = key != null && plain.mayBePattern(key);
         return new Eviction(
                 namespaces,
@@ -213,7 +213,24 @@ final class KeyResolver {
                         : evictedLayouts.stream()
                                 .map(one -> StructuredKey.of(key, textOf(prefix, key, one)))
                                 .toList(),
-                (key == null ? clearsPlain : evictsPlain) ? springs.prepareEviction(isPattern ? null : key) : null);
+                evictsPlain ? plainEviction(prefix, isPattern ? null : key) : null);
+    }
+
+    private Runnable plainEviction(String prefix, @Nullable Object key) {
+        // At the commit, the application's writer may no longer know the tenant.
+        Runnable eviction = (plain.writerRewrites(prefix) ? plain : plainEvictions).prepareEviction(key);
+        return isSwitching ? eviction : new BoundedEviction(eviction);
+    }
+
+    /** Does not keep a writer waiting for a failover. The ordinary cache repeats the eviction when Redis is back. */
+    private record BoundedEviction(Runnable eviction) implements Runnable {
+        @Override
+        public void run() {
+            LockstepConnectionFactory.within(Duration.ofSeconds(1), () -> {
+                eviction.run();
+                return null;
+            });
+        }
     }
 
     /** The separate layout also takes the key serializer's spelling, so that keys which it folds to one case evict each other. */

@@ -242,7 +242,7 @@ final class PendingLoad {
 
     /** The method has finished on another thread, whose transactions were not watched. */
     void loadedElsewhere(@Nullable Object value) {
-        end(value, false, !doubtful && !source.hasOtherServers() && mayShowUnseen());
+        end(value, false, !doubtful && !source.routesReadsToReplicas() && mayShowUnseen());
     }
 
     private void end(@Nullable Object value, boolean synchronizedLoad, boolean keeps) {

@@ -67,8 +67,13 @@ interface ValueSource extends AutoCloseable {
     /** Whether the database can say which server answers. A cache that is soon-equal also works beside those that cannot. */
     boolean canBeAsked();
 
-    /** Whether a load on another thread may go to another server, such as a replica. */
+    /** Whether the application may choose another server for a connection. */
     boolean hasOtherServers();
+
+    /** Whether a load on another thread is likely to go to a replica. */
+    default boolean routesReadsToReplicas() {
+        return false;
+    }
 
     /**
      * Prepares caches for the commit of the current transaction.

@@ -11,6 +11,7 @@ import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.cache.interceptor.CacheOperation;
 import org.springframework.cache.interceptor.CacheOperationSource;
+import org.springframework.cache.interceptor.CacheableOperation;
 import org.springframework.util.ReflectionUtils;
 
 /** Finds the caches that annotations name, so that a misspelt name in a property does not pass for a cache that works. */
@@ -41,5 +42,13 @@ public final class AnnotatedNames {
             }
         }
         return names;
+    }
+
+    /** The caches that some annotation reads. */
+    public static List<String> read(Map<String, List<CacheOperation>> operations) {
+        return operations.entrySet().stream()
+                .filter(one -> one.getValue().stream().anyMatch(CacheableOperation.class::isInstance))
+                .map(Map.Entry::getKey)
+                .toList();
     }
 }

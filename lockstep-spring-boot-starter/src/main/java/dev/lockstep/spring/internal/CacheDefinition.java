@@ -12,9 +12,10 @@ import org.springframework.data.redis.cache.RedisCacheWriter;
  * @param writer one of Spring's, which uses Redis keys as they are
  * @param probe of the application's own writer; null if it has none
  * @param ordinary what the application would get if this were no database cache
+ * @param evictor the same without a near cache
  * @param manager the name of the manager's bean
  * @param client of the manager's servers
- * @param hasComputedNames whether the manager overrides {@code getCache}, for example to append a tenant
+ * @param isAutoConfigured whether the manager is Spring Boot's
  */
 public record CacheDefinition(
         String name,
@@ -22,7 +23,8 @@ public record CacheDefinition(
         RedisCacheWriter writer,
         @Nullable WriterProbe probe,
         Supplier<DeferredEvictions> ordinary,
+        DeferredEvictions evictor,
         String manager,
         Lockstep client,
         boolean isTransactionAware,
-        boolean hasComputedNames) {}
+        boolean isAutoConfigured) {}

@@ -37,6 +37,7 @@ import org.springframework.data.redis.cache.RedisCacheManager;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.data.redis.connection.RedisConnection;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.data.redis.serializer.RedisSerializationContext;
 import org.springframework.data.redis.serializer.RedisSerializer;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -161,6 +162,18 @@ class OwnManagersIT {
                     });
                     awaitNearHit(shop, names, "k", "v");
                 });
+    }
+
+    @Test
+    void evictionsStillRemoveTheKeysThatATemplateUses() {
+        shop(RedisCacheManager::create, NEVER_OLDER).run(shop -> {
+            StringRedisTemplate template = shop.getBean(StringRedisTemplate.class);
+            template.opsForValue().multiSet(Map.of("prices::1", "10", "prices::2", "20"));
+            shop.getBean(Shop.Prices.class).change(1, 11);
+            assertThat(template.keys("prices::*")).containsExactly("prices::2");
+            shop.getBean(Shop.Prices.class).raiseAll();
+            assertThat(template.keys("prices::*")).isEmpty();
+        });
     }
 
     @Test

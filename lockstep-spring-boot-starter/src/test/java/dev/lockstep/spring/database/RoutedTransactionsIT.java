@@ -252,6 +252,7 @@ class RoutedTransactionsIT {
         }
         Shop.fill(checked, 11, () -> checked.get(11, () -> prices.loadDirectly(11)));
         Shop.fill(cache, 11, () -> cache.get(11, () -> 1));
+        Shop.fill(cache, 12, () -> prices.later(12).join());
     }
 
     @ParameterizedTest

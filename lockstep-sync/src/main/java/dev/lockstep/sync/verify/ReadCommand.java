@@ -13,15 +13,17 @@ import org.jspecify.annotations.Nullable;
 /** One command to a server, and its outcome. Its reply goes piece by piece to the caller's {@link StreamedReply.Tokens}. */
 final class ReadCommand extends Command<byte[], byte[], Void> {
 
-    private record Keyword(String text) implements ProtocolKeyword {
+    /** The accessor implements {@code name()}, which is abstract in Lettuce 6.3 and 6.4. */
+    @SuppressWarnings("deprecation")
+    private record Keyword(String name) implements ProtocolKeyword {
         @Override
         public byte[] getBytes() {
-            return text.getBytes(StandardCharsets.US_ASCII);
+            return name.getBytes(StandardCharsets.US_ASCII);
         }
 
         @Override
         public String toString() {
-            return text;
+            return name;
         }
     }
 

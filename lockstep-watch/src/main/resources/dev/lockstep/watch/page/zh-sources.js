@@ -237,8 +237,8 @@ Interrupted while connecting
     连接时被中断
 The versions of Lettuce and Netty on the class path do not work together ({})
     类路径上的 Lettuce 和 Netty 版本不兼容（{1}）
-Lockstep works with Lettuce 6.6 and later, and the Netty that each release of it asks for
-    Lockstep 支持 Lettuce 6.6 及以上版本，以及各版本所要求的 Netty
+Lockstep works with Lettuce 6.3 and later, and the Netty that each release of it asks for
+    Lockstep 支持 Lettuce 6.3 及以上版本，以及各版本所要求的 Netty
 Closed while connecting
     连接时被关闭
 {} did not answer {} within {} ms

@@ -1,6 +1,7 @@
 package dev.lockstep.client.internal.link;
 
 import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.command.CommandNames;
 import dev.lockstep.client.internal.command.OwnCommand;
 import dev.lockstep.client.internal.history.Mark;
 import dev.lockstep.client.lettuce.OwnQuestion;
@@ -212,7 +213,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
     }
 
     private boolean isA(CommandType type) {
-        return command.getType().toString().equalsIgnoreCase(type.toString());
+        return CommandNames.of(command.getType()).equals(type.toString());
     }
 
     /** Detaches the attempt from its call, so that a late reply is discarded. */
