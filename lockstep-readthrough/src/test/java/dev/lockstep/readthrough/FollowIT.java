@@ -182,8 +182,14 @@ class FollowIT {
         }
         try (Shop shop = new Shop(database, redis.uri(), 2, spec)) {
             shop.open(2, 2);
-            await().atMost(FollowingPod.PATIENCE)
-                    .until(() -> shop.writes.sum() > 500 && shop.stats(0).hits() > 500);
+            // Bounds a stall, and not the machine's throughput.
+            for (int count : List.of(100, 200, 300, 400, 500)) {
+                await().atMost(FollowingPod.PATIENCE)
+                        .untilAsserted(() -> assertThat(Math.min(
+                                        shop.writes.sum(), shop.stats(0).hits()))
+                                .as("%s writes, %s", shop.writes, shop.stats(0))
+                                .isGreaterThan(count));
+            }
             shop.closeAndCheck();
         }
     }
