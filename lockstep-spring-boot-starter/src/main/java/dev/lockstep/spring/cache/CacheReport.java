@@ -2,42 +2,29 @@ package dev.lockstep.spring.cache;
 
 import dev.lockstep.spring.internal.AnnotatedNames;
 import dev.lockstep.spring.internal.CacheNames;
-import dev.lockstep.spring.internal.Delegates;
 import dev.lockstep.spring.internal.EffectiveSettings;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.Set;
 import java.util.TreeMap;
-import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
-import org.springframework.boot.context.properties.bind.Binder;
-import org.springframework.cache.Cache;
-import org.springframework.cache.CacheManager;
 import org.springframework.cache.interceptor.CacheOperation;
-import org.springframework.cache.support.AbstractValueAdaptingCache;
-import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
 import org.springframework.core.env.Environment;
-import org.springframework.data.redis.cache.RedisCache;
 import org.springframework.util.function.SingletonSupplier;
 
-/** Checks at the start that the caches which the application asks for are those that the properties name, and reports the result. */
+/** Describes near caches and ignored cache properties, and fails the start if a database cache would not be used. */
 final class CacheReport implements EffectiveSettings, SmartInitializingSingleton {
 
-    private record Request(CacheManager manager, String name) {}
-
-    private final Environment environment;
     private final CacheManagerPostProcessor managers;
     private final SingletonSupplier<Map<String, List<CacheOperation>>> annotations;
-    private final SingletonSupplier<Map<String, String>> ineffectiveAtStart = SingletonSupplier.of(this::check);
+    private final SingletonSupplier<Map<String, String>> ineffectiveAtStart;
 
     CacheReport(ConfigurableListableBeanFactory beans, Environment environment, CacheManagerPostProcessor managers) {
 
-        this.environment = environment;
         this.managers = managers;
         annotations = SingletonSupplier.of(() -> AnnotatedNames.in(beans));
+        ineffectiveAtStart = SingletonSupplier.of(
+                () -> new CacheVerifier(managers, environment, annotations.obtain()).findIneffective());
     }
 
     @Override
@@ -58,17 +45,10 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
         Map<String, String> caches = new TreeMap<>();
         properties.nearCache().forEach((pattern, near) -> {
             if (!ineffectiveAtStart.obtain().containsKey(CacheNames.property(CacheFeatures.NEAR, pattern))) {
-                boolean isUsed = AnnotatedNames.read(annotations.obtain()).stream()
-                                .anyMatch(name -> pattern.equals(
-                                        managers.features().nearNames.match(name, true)))
-                        || managers.features()
-                                .nearCaches(pattern)
-                                .anyMatch(values -> values.stats().misses() > 0)
-                        || managers.features().databaseNames.matchAll(pattern, true) != null;
                 caches.put(
                         pattern,
                         "near cache of " + near.entries() + " entries"
-                                + (isUsed ? "" : " (unused so far: no @Cacheable names it)"));
+                                + (isRead(pattern) ? "" : " (unused so far: no @Cacheable names it)"));
             }
         });
         if (properties.caching().allManagers()
@@ -81,6 +61,15 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
         return caches;
     }
 
+    private boolean isRead(String nearPattern) {
+        CacheFeatures features = managers.features();
+        return features.databaseNames.matchAll(nearPattern, true) != null // which has its own description
+                || features.nearCaches(nearPattern)
+                        .anyMatch(values -> values.stats().misses() > 0)
+                || AnnotatedNames.read(annotations.obtain()).stream()
+                        .anyMatch(name -> nearPattern.equals(features.nearNames.match(name, true)));
+    }
+
     private void addCaveats(String group, CacheNames names, Map<String, String> caches) {
         for (String pattern : names.patterns()) {
             String caveat = managers.features().caveat(CacheNames.property(group, pattern));
@@ -88,7 +77,7 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
                     && !CacheNames.hasWildcard(pattern)
                     && managers.obstacle() == null
                     && managers.extenderOf(pattern).hasComputedNames) {
-                caveat = "only under this name, and none that the manager derives from it";
+                caveat = "if the manager adds a tenant to this name, use a pattern such as " + pattern + ":*";
             }
             if (caveat != null) {
                 caches.merge(pattern, caveat, (text, more) -> text.contains(more) ? text : text + "; " + more);
@@ -101,121 +90,5 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
         Map<String, String> ineffective = new TreeMap<>(ineffectiveAtStart.obtain());
         managers.features().limitations().forEach(ineffective::putIfAbsent);
         return ineffective;
-    }
-
-    private Map<String, String> check() {
-        Map<String, String> ineffective = new TreeMap<>();
-        check(CacheFeatures.DATABASE, managers.features().databaseNames, ineffective);
-        check(CacheFeatures.NEAR, managers.features().nearNames, ineffective);
-        for (String property : List.of("lockstep.caching.on-failure", "lockstep.caching.timeout")) {
-            String obstacle =
-                    Binder.get(environment).bind(property, String.class).isBound() ? managers.obstacle() : null;
-            if (obstacle != null) {
-                ineffective.put(property, obstacle);
-            }
-        }
-        if (managers.features().properties.caching().allManagers()) {
-            String obstacle =
-                    Objects.requireNonNullElseGet(managers.obstacle(), () -> String.join("; ", managers.obstacles()));
-            if (!obstacle.isEmpty()) {
-                ineffective.put(CacheFeatures.ALL_MANAGERS, obstacle);
-            }
-        }
-        return ineffective;
-    }
-
-    private void check(String group, CacheNames names, Map<String, String> ineffective) {
-        boolean isDatabase = group.equals(CacheFeatures.DATABASE);
-        for (String pattern : names.patterns()) {
-            String property = CacheNames.property(group, pattern);
-            String obstacle = managers.obstacle();
-            if (obstacle != null) {
-                ineffective.put(property, obstacle);
-                continue;
-            }
-            Set<Request> requests = requestsOf(names, pattern);
-            if (requests.isEmpty() && isDatabase && !CacheNames.hasWildcard(pattern) && !managers.isAutoConfigured()) {
-                managers.extenderOf(pattern).checkExtensible(pattern);
-            }
-            boolean anyExtended = false;
-            boolean losesEvictions = false;
-            for (Request request : requests) {
-                List<Cache> layers = layersOf(request);
-                String reason = layers.isEmpty() ? null : whyNotExtended(request, layers, isDatabase, names);
-                if (reason != null) {
-                    managers.features().addLimitation(property, request.name(), reason);
-                    losesEvictions |= isDatabase && layers.stream().anyMatch(RedisCache.class::isInstance);
-                } else if (isDatabase) {
-                    checkLayers(property, request.name(), layers);
-                }
-                anyExtended |= reason == null;
-            }
-            String limitation = managers.features().limitations().get(property);
-            if (limitation != null && (!anyExtended || losesEvictions)) {
-                ineffective.put(property, limitation);
-            }
-        }
-    }
-
-    /** The cache that an annotation gets, and those that it delegates to. */
-    private static List<Cache> layersOf(Request request) {
-        try {
-            Cache cache = request.manager().getCache(request.name());
-            return cache == null ? List.of() : Delegates.find(cache, Cache.class, Cache.class);
-        } catch (RuntimeException e) {
-            return List.of(); // it may need a tenant; CacheExtender reports what it finds later
-        }
-    }
-
-    private void checkLayers(String property, String name, List<Cache> layers) {
-        for (Cache layer : layers) {
-            if (layer instanceof TransactionAwareCacheDecorator) {
-                managers.features()
-                        .addCaveat(
-                                property,
-                                name,
-                                "gets evictions only after the commit, through a TransactionAwareCacheDecorator. Use the manager's setTransactionAware instead");
-            } else if (layer instanceof AbstractValueAdaptingCache && !(layer instanceof RedisCache)) {
-                managers.features()
-                        .addCaveat(
-                                property,
-                                name,
-                                "is behind a " + layer.getClass().getName() + ", which may return older values");
-            }
-        }
-    }
-
-    private Set<Request> requestsOf(CacheNames names, String pattern) {
-        Set<Request> requests = new LinkedHashSet<>();
-        annotations.obtain().forEach((name, operations) -> {
-            if (pattern.equals(names.match(name, !managers.isAutoConfigured()))) {
-                for (CacheOperation operation : operations) {
-                    CacheManager manager = managers.managerOf(operation);
-                    if (manager != null) {
-                        requests.add(new Request(manager, name));
-                    }
-                }
-            }
-        });
-        return requests;
-    }
-
-    private @Nullable String whyNotExtended(Request request, List<Cache> layers, boolean isDatabase, CacheNames names) {
-        Cache named =
-                layers.stream().filter(RedisCache.class::isInstance).findFirst().orElse(layers.get(0));
-        if (names.match(named.getName(), true) == null) {
-            return "its manager names it " + named.getName() + ". Use that name, or a pattern that covers it";
-        }
-
-        if (layers.stream()
-                .anyMatch(layer -> managers.features().isDatabaseCache(layer)
-                        || (!isDatabase && layer instanceof LockstepCache own && own.hasNearCache()))) {
-            return null;
-        }
-        return named instanceof RedisCache && !managers.obstacles().isEmpty()
-                ? String.join("; ", managers.obstacles())
-                : "its annotation gets a " + named.getClass().getName() + " from a "
-                        + request.manager().getClass().getName()
-                        + ". Expected a cache that comes from RedisCacheManager.getCache";
     }
 }

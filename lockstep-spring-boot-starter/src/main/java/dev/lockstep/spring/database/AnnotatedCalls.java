@@ -55,6 +55,8 @@ import org.springframework.util.function.SingletonSupplier;
  */
 final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
 
+    private static final String ENTERED = AnnotatedCalls.class.getName() + ".entered";
+
     private final BeanFactory beans;
     private final CacheNames caches;
     private final ObjectProvider<CacheOperationSource> operations;
@@ -138,6 +140,13 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
         proxy.addAdvisor(cache + 1, around(cached, this::run));
         proxy.addAdvisor(cache, around(needingSuccess, method -> change(method, failed)));
         proxy.addAdvisor(cache, around(cached, this::call));
+        proxy.addAdvisor(around(needingSuccess, AnnotatedCalls::markEntered));
+    }
+
+    /** Runs inside all other advisors. A call that one of them rejects, as validation does, has changed nothing. */
+    private static @Nullable Object markEntered(MethodInvocation method) throws Throwable {
+        ((ProxyMethodInvocation) method).setUserAttribute(ENTERED, true);
+        return method.proceed();
     }
 
     private static Advisor around(Methods some, MethodInterceptor what) {
@@ -173,6 +182,9 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
             result = method.proceed();
         } catch (Throwable e) {
             CachedCall.fails();
+            if (((ProxyMethodInvocation) method).getUserAttribute(ENTERED) == null) {
+                throw e;
+            }
             // With soon-equal the method's own transaction may have ended already.
             if (!CachedCall.sawOnlyRollbacks()
                     || TransactionSynchronizationManager.isActualTransactionActive()

@@ -1,5 +1,6 @@
 package dev.lockstep.spring.database;
 
+import dev.lockstep.spring.database.LockstepDatabaseProperties.FillOnPut;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Named;
 import dev.lockstep.spring.internal.CacheDefinition;
 import dev.lockstep.spring.internal.CacheNames;
@@ -57,6 +58,14 @@ final class CacheGroup {
         return settings.follow().isEmpty()
                 ? levelSetting()
                 : property() + ".follow=" + String.join(",", settings.follow());
+    }
+
+    boolean fillsOnPut() {
+        return settings.fillOnPut() != FillOnPut.OFF;
+    }
+
+    boolean fillsOnPutAfterAnyLoad() {
+        return settings.fillOnPut() == FillOnPut.ANY_LOAD;
     }
 
     KeyResolver rootKeys() {

@@ -81,7 +81,7 @@ final class DatabaseCache implements Cache {
 
     @Override
     public @Nullable ValueWrapper get(Object key) {
-        return find(keys.get().resolve(key), CachedCall.current(), !group.settings.fillOnPut());
+        return find(keys.get().resolve(key), CachedCall.current(), !group.fillsOnPut());
     }
 
     /** Whether the current transaction has changed it, so that only this transaction sees what it has written. */
@@ -117,11 +117,10 @@ final class DatabaseCache implements Cache {
         }
         ReadThrough<Object, Object> values = keys.get().view(parts.values(), key.namespace());
         Object whole = key.structured();
-        if (group.settings.fillOnPut()) {
+        if (group.fillsOnPut()) {
             ManualLoad.abandon(this, key);
         }
-        boolean mayLoad =
-                call == null ? group.settings.fillOnPut() && !parts.source().isHeld() : call.onlyReads();
+        boolean mayLoad = call == null ? group.fillsOnPut() && !parts.source().isHeld() : call.onlyReads();
         if (!mayLoad || CachedCall.isLoading(this, key)) {
             return found(values.peek(whole));
         }
@@ -270,7 +269,7 @@ final class DatabaseCache implements Cache {
 
     /** Returns false if the put has to count as a change. */
     private boolean putManually(Object key, @Nullable Object value) {
-        if (!group.settings.fillOnPut()) {
+        if (!group.fillsOnPut()) {
             if (group.isFirst("put")) {
                 log.warn(
                         "Cache.put on the cache {} evicts the key instead of storing the value. If your code puts what it has loaded"
@@ -291,12 +290,13 @@ final class DatabaseCache implements Cache {
         ResolvedKey resolved = keys.get().resolve(key);
         PendingLoad load = ManualLoad.take(this, resolved);
         try {
-            if (load == null || inTransaction || source().isHeld() || !load.isFullySeen()) {
+            if (load == null || inTransaction || source().isHeld() || !load.mayFillOnPut()) {
                 if (group.isFirst("put")) {
                     log.info(
                             "A Cache.put on the cache {} evicts its key. It stores a value only outside of a transaction, after its thread has"
-                                    + " missed the key and queried the cache's database. Cache.get(key, loader) also caches other loads",
-                            name);
+                                    + " missed the key and queried the cache's database. For values from another service, set {}.fill-on-put=any-load",
+                            name,
+                            group.property());
                 }
                 return false;
             }

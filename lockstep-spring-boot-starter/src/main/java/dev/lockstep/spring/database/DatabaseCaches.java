@@ -31,11 +31,13 @@ import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.cache.Cache;
 import org.springframework.cache.interceptor.CacheOperation;
+import org.springframework.core.annotation.Order;
 import org.springframework.core.env.Environment;
 import org.springframework.dao.DataAccessException;
 import org.springframework.dao.DataAccessResourceFailureException;
 
 /** The database caches of an application. */
+@Order(0) // a cache's level comes first in its description
 final class DatabaseCaches
         implements DatabaseCacheFactory, EffectiveSettings, HealthDetails, SmartInitializingSingleton, AutoCloseable {
 
@@ -100,7 +102,7 @@ final class DatabaseCaches
                                     ? ""
                                     : ", follows " + String.join(" ", settings.follow()))
                             + (settings.rollout() ? ", rollout" : "")
-                            + (settings.fillOnPut() ? ", fill-on-put" : "")
+                            + (group.fillsOnPut() ? ", fill-on-put" : "")
                             + (settings.strict() ? ", strict" : "")
                             + (unread.contains(pattern) ? " (no @Cacheable names it)" : ""));
         });
@@ -230,7 +232,7 @@ final class DatabaseCaches
         unnamed = patternsWithout(annotated);
         unread = patternsWithout(AnnotatedNames.read(operations));
         for (CacheGroup group : groups.values()) {
-            if (unnamed.contains(group.pattern) && !group.settings.fillOnPut()) {
+            if (unnamed.contains(group.pattern) && !group.fillsOnPut()) {
                 log.warn(
                         "{} is set, but no annotation names that cache. The annotations have {}. Check its spelling,"
                                 + " unless your code or a lazy bean asks for it",

@@ -57,6 +57,20 @@ public record LockstepDatabaseProperties(
     }
 
     /**
+     * When {@code Cache.put} stores a value after its thread has missed the key.
+     *
+     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+     */
+    public enum FillOnPut {
+        /** Never. Also written as false. */
+        OFF,
+        /** After a query of the cache's database. Also written as true. */
+        ON,
+        /** Also after a load that Lockstep cannot see, such as a call of another service. */
+        ANY_LOAD
+    }
+
+    /**
      * A cache.
      *
      * @param database How far it agrees with the database that its values come from. If not set, it knows of none.
@@ -77,7 +91,7 @@ public record LockstepDatabaseProperties(
             @DefaultValue List<String> follow,
             @DefaultValue("shared") KeyLayout keyLayout,
             @DefaultValue("false") boolean layoutRollout,
-            @DefaultValue("false") boolean fillOnPut,
+            @DefaultValue("off") FillOnPut fillOnPut,
             @DefaultValue("false") boolean strict) {
 
         @ConstructorBinding
@@ -93,7 +107,7 @@ public record LockstepDatabaseProperties(
                 boolean rollout,
                 boolean replicas,
                 List<String> follow) {
-            this(database, dataSource, rollout, replicas, follow, KeyLayout.SHARED, false, false, false);
+            this(database, dataSource, rollout, replicas, follow, KeyLayout.SHARED, false, FillOnPut.OFF, false);
         }
 
         /** Follows no table. */

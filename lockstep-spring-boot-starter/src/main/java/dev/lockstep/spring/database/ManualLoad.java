@@ -55,7 +55,9 @@ final class ManualLoad {
     }
 
     private synchronized void expireIfIdle(int secondsLeft, int queriesBefore) {
-        if (!ended && secondsLeft > 0 && (load.isQuerying() || load.queries() != queriesBefore)) {
+        boolean mayBeLoading =
+                load.isQuerying() || load.queries() != queriesBefore || load.cache.group.fillsOnPutAfterAnyLoad();
+        if (!ended && secondsLeft > 0 && mayBeLoading) {
             expireLater(secondsLeft, load.queries());
         } else if (end()) {
             load.releaseClaim();

@@ -119,9 +119,9 @@ final class PendingLoad {
         return isQuerying;
     }
 
-    /** Whether all its statements were seen, at least one, and showed what is committed. Call it after the last. */
-    boolean isFullySeen() {
-        if (queries() == 0 || tookUnwatched || !unwatched.isEmpty()) {
+    /** Whether the value of the application's own put counts as loaded, and as committed. */
+    boolean mayFillOnPut() {
+        if ((queries() == 0 || tookUnwatched) && !cache.group.fillsOnPutAfterAnyLoad()) {
             return false;
         }
         mayKeep = isPublic();

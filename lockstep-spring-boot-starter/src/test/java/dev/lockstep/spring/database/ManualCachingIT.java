@@ -49,6 +49,8 @@ class ManualCachingIT {
                 "lockstep.cache.prices.fill-on-put=true",
                 "lockstep.cache.preparing.database=prepare",
                 "lockstep.cache.preparing.fill-on-put=true",
+                "lockstep.cache.remote.database=never-older",
+                "lockstep.cache.remote.fill-on-put=any-load",
                 "lockstep.cache.unset.database=never-older");
         prices = shop.getBean(Shop.Prices.class);
         jdbc = shop.getBean(JdbcTemplate.class);
@@ -113,6 +115,20 @@ class ManualCachingIT {
 
     private void update(int id, int price) {
         jdbc.update("update product set price = ? where id = ?", price, id);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"remote, 13, false, 130", "remote, 14, true,", "prices, 13, false,"})
+    void aValueFromAnotherServiceIsStoredWithAnyLoadUnlessEvicted(
+            String name, int id, boolean evicted, Integer stored) {
+        Cache named = Shop.cache(shop, name);
+        assertThat(named.get(id)).isNull();
+        Integer price = Shop.elsewhere(() -> load(id));
+        if (evicted) {
+            Shop.elsewhere(() -> named.evictIfPresent(id));
+        }
+        named.put(id, price);
+        assertThat(named.get(id, Integer.class)).isEqualTo(stored);
     }
 
     @Test

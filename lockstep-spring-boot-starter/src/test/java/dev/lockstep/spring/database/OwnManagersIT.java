@@ -21,7 +21,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.aop.support.NameMatchMethodPointcutAdvisor;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.cache.Cache;
@@ -173,6 +175,21 @@ class OwnManagersIT {
             assertThat(template.keys("prices::*")).containsExactly("prices::2");
             shop.getBean(Shop.Prices.class).raiseAll();
             assertThat(template.keys("prices::*")).isEmpty();
+        });
+    }
+
+    @Test
+    void aCallThatAnAdvisorRejectsEvictsNothing() {
+        NameMatchMethodPointcutAdvisor validation = new NameMatchMethodPointcutAdvisor((MethodInterceptor) call -> {
+            throw new IllegalArgumentException("invalid");
+        });
+        validation.setMappedName("forget");
+        shop(RedisCacheManager::create, NEVER_OLDER).run(shop -> {
+            Shop.Prices prices = shop.getBean(Shop.Prices.class);
+            ((Advised) prices).addAdvisor(((Advised) prices).getAdvisorCount() - 1, validation);
+            Shop.fill(Shop.cache(shop, "prices"), 1, () -> prices.of(1));
+            assertThatThrownBy(() -> prices.forget(1)).hasMessage("invalid");
+            assertThat(Shop.cache(shop, "prices").get(1)).isNotNull();
         });
     }
 
