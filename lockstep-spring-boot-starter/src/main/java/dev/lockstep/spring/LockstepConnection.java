@@ -37,6 +37,7 @@ final class LockstepConnection extends LettuceConnection {
     private final KeyEventSetting events;
     private final BooleanSupplier sharded;
     private final @Nullable AcrossSlots across;
+    private final @Nullable Consumer<byte[][]> deletionListener;
     private @Nullable DeferredSubscription subscription;
 
     /**
@@ -53,7 +54,8 @@ final class LockstepConnection extends LettuceConnection {
             PrimaryArrival arrival,
             KeyEventSetting events,
             BooleanSupplier sharded,
-            @Nullable Supplier<RedisClusterConnection> cluster) {
+            @Nullable Supplier<RedisClusterConnection> cluster,
+            @Nullable Consumer<byte[][]> deletionListener) {
         super(selector.shared(), messages, timeout, database);
         this.selector = selector;
         this.patienceNanos = TimeUnit.MILLISECONDS.toNanos(timeout);
@@ -61,6 +63,7 @@ final class LockstepConnection extends LettuceConnection {
         this.arrival = arrival;
         this.events = events;
         this.sharded = sharded;
+        this.deletionListener = deletionListener;
         this.across = cluster == null ? null : new AcrossSlots(this, cluster);
     }
 
@@ -231,7 +234,20 @@ final class LockstepConnection extends LettuceConnection {
 
     @Override
     public RedisKeyCommands keyCommands() {
-        return everywhere(RedisKeyCommands.class, super.keyCommands(), RedisClusterConnection::keyCommands);
+        RedisKeyCommands commands =
+                everywhere(RedisKeyCommands.class, super.keyCommands(), RedisClusterConnection::keyCommands);
+        Consumer<byte[][]> listener = deletionListener;
+        return listener == null
+                ? commands
+                : InterfaceProxy.of(RedisKeyCommands.class, (method, arguments) -> {
+                    Object result = InterfaceProxy.pass(commands, method, arguments);
+                    boolean deletes =
+                            method.getName().equals("del") || method.getName().equals("unlink");
+                    if (deletes && arguments != null && arguments[0] instanceof byte[][] keys) {
+                        listener.accept(keys);
+                    }
+                    return result;
+                });
     }
 
     @Override

@@ -16,6 +16,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -52,6 +53,7 @@ public class LockstepConnectionFactory extends FactorySettings {
     private final ClusterFactory foundCluster;
     private final Provider ofBytes;
     private volatile @Nullable StatefulRedisConnection<ByteBuffer, ByteBuffer> reactive;
+    private volatile @Nullable Consumer<byte[][]> deletionListener;
 
     /**
      * @param events a listener of {@code lockstep}
@@ -136,6 +138,11 @@ public class LockstepConnectionFactory extends FactorySettings {
         }
     }
 
+    /** For the starter's own use: reports the keys of each DEL and UNLINK of a blocking connection, on the caller's thread. */
+    public void onDeletion(Consumer<byte[][]> listener) {
+        deletionListener = listener;
+    }
+
     /** For the request that this thread works for, if any. */
     private Connections connections() {
         Connections all = connections(RequestSession.current());
@@ -194,7 +201,8 @@ public class LockstepConnectionFactory extends FactorySettings {
                 arrival,
                 events,
                 lockstep::isCluster,
-                mayBeCluster() ? this::getClusterConnection : null);
+                mayBeCluster() ? this::getClusterConnection : null,
+                deletionListener);
     }
 
     @Override

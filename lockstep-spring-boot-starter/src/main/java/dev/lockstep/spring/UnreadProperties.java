@@ -4,6 +4,8 @@ import static java.util.stream.Collectors.groupingBy;
 import static java.util.stream.Collectors.mapping;
 import static java.util.stream.Collectors.toList;
 
+import dev.lockstep.spring.cache.LockstepCacheProperties;
+import dev.lockstep.spring.database.LockstepDatabaseProperties;
 import dev.lockstep.spring.internal.ForeignVariables;
 import dev.lockstep.topology.internal.Spelling;
 import java.lang.reflect.RecordComponent;
@@ -13,6 +15,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.boot.context.properties.ConfigurationProperties;
@@ -35,6 +39,9 @@ final class UnreadProperties {
 
     private static final String PREFIX = "lockstep";
 
+    private static final Pattern CACHE_SETTING =
+            Pattern.compile("(lockstep\\.(cache|near-?cache)(?:\\.[^.]+|\\[.+]))\\.([^.]+)");
+
     private static final String NO_DATABASE_CACHE =
             "It takes effect only with a database cache, and none is active. Set lockstep.cache.NAME.database,"
                     + " with NAME in brackets if it has a dot, a colon or an asterisk";
@@ -53,6 +60,20 @@ final class UnreadProperties {
     }
 
     String advice(String unread) {
+        Matcher ofCache = CACHE_SETTING.matcher(unread);
+        if (ofCache.matches()) {
+            Class<?> type = ofCache.group(2).equals("cache")
+                    ? LockstepDatabaseProperties.Named.class
+                    : LockstepCacheProperties.NearCache.class;
+            List<String> settings = Stream.of(type.getRecordComponents())
+                    .map(part -> DataObjectPropertyName.toDashedForm(part.getName()))
+                    .toList();
+            if (settings.stream()
+                    .noneMatch(setting -> ConfigurationPropertyName.of(setting)
+                            .equals(ConfigurationPropertyName.adapt(ofCache.group(3), '.')))) {
+                return "Expected one of these after " + ofCache.group(1) + ": " + String.join(", ", settings);
+            }
+        }
         String[] parts = unread.split("\\.", -1);
         List<Class<?>> types = boundTypes();
         for (int depth = 1; depth < parts.length && !types.isEmpty(); depth++) {

@@ -149,12 +149,14 @@ class PropertiesTest {
                     assertThat(Stream.of(
                                             "lockstep.timout",
                                             "lockstep.durability.replica",
+                                            "lockstep.nearcache.p.size",
                                             "lockstep.near-cache.shop.stock.entries")
                                     .map(application.getBean(UnreadProperties.class)::advice))
                             .satisfiesExactly(
                                     advice -> assertThat(advice).isEqualTo("Did you mean lockstep.timeout?"),
                                     advice ->
                                             assertThat(advice).isEqualTo("Did you mean lockstep.durability.replicas?"),
+                                    advice -> assertThat(advice).endsWith("entries, lease"),
                                     advice -> assertThat(advice).contains("stands in brackets"));
                 });
         withVariables(

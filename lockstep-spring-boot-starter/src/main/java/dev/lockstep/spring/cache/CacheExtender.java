@@ -94,7 +94,8 @@ final class CacheExtender {
 
     private @Nullable String intendedPattern(String pattern, String name) {
         // Spring Boot binds a name from the environment in lower case, and drops punctuation outside of brackets.
-        if (pattern.equals(name.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9]", ""))) {
+        if (pattern.equals(name.replaceAll("[^\\w-]", ""))
+                || pattern.equals(name.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9]", ""))) {
             return name;
         }
         String base = CacheNames.withoutOptions(pattern);

@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -230,6 +231,11 @@ final class CacheManagerPostProcessor
     @Override
     public Lockstep defaultClient() {
         return extenders().get(0).common.factory().lockstep();
+    }
+
+    @Override
+    public void onDeletion(Consumer<byte[][]> listener) {
+        extenders().get(0).common.factory().onDeletion(listener);
     }
 
     @Override

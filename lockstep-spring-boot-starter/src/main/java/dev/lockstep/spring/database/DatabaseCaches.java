@@ -227,6 +227,10 @@ final class DatabaseCaches
                     + ", but @EnableCaching has mode = ASPECTJ. Expected AdviceMode.PROXY, its default");
         }
         openAll();
+        TemplateDeletions deletions = new TemplateDeletions(groups.values(), managers);
+        if (!deletions.isEmpty()) {
+            managers.onDeletion(deletions);
+        }
         Map<String, List<CacheOperation>> operations = AnnotatedNames.in(beans);
         Set<String> annotated = operations.keySet();
         unnamed = patternsWithout(annotated);

@@ -145,6 +145,13 @@ final class KeyResolver {
         return defaultNamespace;
     }
 
+    /** What Spring's keys begin with; null if that is nothing, needs a tenant, or if this cache has the same keys. */
+    @Nullable
+    String distinctSpringPrefix() {
+        String prefix = orElse(plain::prefix, "");
+        return prefix.isEmpty() || prefix.equals(defaultNamespace + ":") ? null : prefix;
+    }
+
     private String startupNamespace(KeyLayout in) {
         return in == KeyLayout.SHARED ? cacheName() : separateStartupNamespace;
     }

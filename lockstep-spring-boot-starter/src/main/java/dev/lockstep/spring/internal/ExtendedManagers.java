@@ -1,6 +1,7 @@
 package dev.lockstep.spring.internal;
 
 import dev.lockstep.client.Lockstep;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.interceptor.CacheOperation;
@@ -8,7 +9,7 @@ import org.springframework.cache.interceptor.CacheOperation;
 /** What database caches need to know of the application's cache managers. */
 public interface ExtendedManagers {
 
-    /** Why Lockstep has extended no manager; null if it has. The next three methods need one. */
+    /** Why Lockstep has extended no manager; null if it has. All but {@link #managerOf} need one. */
     @Nullable
     String obstacle();
 
@@ -24,4 +25,7 @@ public interface ExtendedManagers {
     /** The manager that an annotation uses; null if it has a resolver, whose choice is known only in a call. */
     @Nullable
     CacheManager managerOf(CacheOperation operation);
+
+    /** Reports the keys that are deleted through the default manager's connection factory. */
+    void onDeletion(Consumer<byte[][]> listener);
 }

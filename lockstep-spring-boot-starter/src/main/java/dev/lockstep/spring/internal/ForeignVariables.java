@@ -10,6 +10,7 @@ import org.springframework.boot.context.properties.bind.BindContext;
 import org.springframework.boot.context.properties.bind.BindHandler;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.source.ConfigurationProperty;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySource;
 import org.springframework.core.convert.ConverterNotFoundException;
@@ -35,6 +36,11 @@ public final class ForeignVariables extends AbstractBindHandler {
     @Override
     public @Nullable Object onFailure(
             ConfigurationPropertyName name, Bindable<?> target, BindContext context, Exception error) throws Exception {
+        if (error instanceof ConverterNotFoundException && ALL.isAncestorOf(name) && isSplitAtColon(name, context)) {
+            // Without the cause, since Spring Boot would report only that.
+            throw new IllegalArgumentException(
+                    "The name of this property ends at a colon within brackets. In a properties file, write \\: there, as in [role\\:*]");
+        }
         // A setting with a wrong value has a converter, and fails in another way.
         if (!(error instanceof ConverterNotFoundException)
                 || !(ALL.equals(name) || ALL.isAncestorOf(name))
@@ -54,6 +60,17 @@ public final class ForeignVariables extends AbstractBindHandler {
         Object defaults = new Binder().bindOrCreate(name.toString(), target);
         onFinish(name, target, context, defaults);
         return defaults;
+    }
+
+    /** The rest of such a name has become the value. */
+    private static boolean isSplitAtColon(ConfigurationPropertyName name, BindContext context) {
+        for (ConfigurationPropertySource source : context.getSources()) {
+            ConfigurationProperty property = source.getConfigurationProperty(name);
+            if (property != null) {
+                return property.getValue().toString().matches("[^\\[]*]\\..*=.*");
+            }
+        }
+        return false;
     }
 
     private static boolean isVariable(ConfigurationPropertyName name, BindContext context) {

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -190,6 +191,23 @@ class OwnManagersIT {
             Shop.fill(Shop.cache(shop, "prices"), 1, () -> prices.of(1));
             assertThatThrownBy(() -> prices.forget(1)).hasMessage("invalid");
             assertThat(Shop.cache(shop, "prices").get(1)).isNotNull();
+        });
+    }
+
+    @Test
+    void deletingSpringsKeyByTemplateEvicts() {
+        shop(RedisCacheManager::create, NEVER_OLDER).run(shop -> {
+            StringRedisTemplate template = shop.getBean(StringRedisTemplate.class);
+            Cache cache = Shop.cache(shop, "prices");
+            List.of(1, 2)
+                    .forEach(id -> Shop.fill(
+                            cache, id, () -> shop.getBean(Shop.Prices.class).of(id)));
+            template.delete("prices::1");
+            assertThat(cache.get(1)).isNull();
+            assertThat(cache.get(2)).isNotNull();
+            template.unlink(
+                    IntStream.range(2, 20).mapToObj(id -> "prices::" + id).toList());
+            assertThat(cache.get(2)).isNull();
         });
     }
 

@@ -1,6 +1,7 @@
 package dev.lockstep.spring.internal;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.spring.cache.LockstepCacheProperties;
 import java.io.IOException;
@@ -12,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.context.properties.bind.BindHandler;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.MapConfigurationPropertySource;
@@ -55,5 +57,18 @@ class CacheNamesTest {
                         .bind("group", caches)
                         .get())
                 .containsOnlyKeys(pattern);
+    }
+
+    @Test
+    void anUnescapedColonIsExplained() throws IOException {
+        Properties file = new Properties();
+        file.load(new StringReader("lockstep.near-cache.[role:*].entries=1"));
+        assertThatThrownBy(() -> new Binder(new MapConfigurationPropertySource(file))
+                        .bind(
+                                "lockstep",
+                                Bindable.of(LockstepCacheProperties.class),
+                                new ForeignVariables(BindHandler.DEFAULT)))
+                .rootCause()
+                .hasMessageContaining("[role\\:*]");
     }
 }
