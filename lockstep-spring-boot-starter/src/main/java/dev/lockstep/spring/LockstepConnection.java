@@ -1,5 +1,6 @@
 package dev.lockstep.spring;
 
+import dev.lockstep.spring.internal.KeyCommandListener;
 import io.lettuce.core.api.StatefulConnection;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import java.util.List;
@@ -24,6 +25,7 @@ import org.springframework.data.redis.connection.RedisZSetCommands;
 import org.springframework.data.redis.connection.Subscription;
 import org.springframework.data.redis.connection.lettuce.LettuceConnection;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionProvider;
+import org.springframework.data.redis.core.ScanOptions;
 
 /** Spring Data's connection over a view, which translates Lockstep's exceptions. */
 final class LockstepConnection extends LettuceConnection {
@@ -37,7 +39,7 @@ final class LockstepConnection extends LettuceConnection {
     private final KeyEventSetting events;
     private final BooleanSupplier sharded;
     private final @Nullable AcrossSlots across;
-    private final @Nullable Consumer<byte[][]> deletionListener;
+    private final @Nullable KeyCommandListener keyCommandListener;
     private @Nullable DeferredSubscription subscription;
 
     /**
@@ -55,7 +57,7 @@ final class LockstepConnection extends LettuceConnection {
             KeyEventSetting events,
             BooleanSupplier sharded,
             @Nullable Supplier<RedisClusterConnection> cluster,
-            @Nullable Consumer<byte[][]> deletionListener) {
+            @Nullable KeyCommandListener keyCommandListener) {
         super(selector.shared(), messages, timeout, database);
         this.selector = selector;
         this.patienceNanos = TimeUnit.MILLISECONDS.toNanos(timeout);
@@ -63,7 +65,7 @@ final class LockstepConnection extends LettuceConnection {
         this.arrival = arrival;
         this.events = events;
         this.sharded = sharded;
-        this.deletionListener = deletionListener;
+        this.keyCommandListener = keyCommandListener;
         this.across = cluster == null ? null : new AcrossSlots(this, cluster);
     }
 
@@ -236,18 +238,25 @@ final class LockstepConnection extends LettuceConnection {
     public RedisKeyCommands keyCommands() {
         RedisKeyCommands commands =
                 everywhere(RedisKeyCommands.class, super.keyCommands(), RedisClusterConnection::keyCommands);
-        Consumer<byte[][]> listener = deletionListener;
+        KeyCommandListener listener = keyCommandListener;
         return listener == null
                 ? commands
                 : InterfaceProxy.of(RedisKeyCommands.class, (method, arguments) -> {
-                    Object result = InterfaceProxy.pass(commands, method, arguments);
-                    boolean deletes =
-                            method.getName().equals("del") || method.getName().equals("unlink");
-                    if (deletes && arguments != null && arguments[0] instanceof byte[][] keys) {
-                        listener.accept(keys);
+                    try {
+                        return InterfaceProxy.pass(commands, method, arguments);
+                    } finally {
+                        report(listener, method.getName(), arguments == null ? null : arguments[0]);
                     }
-                    return result;
                 });
+    }
+
+    private static void report(KeyCommandListener listener, String command, @Nullable Object argument) {
+        Object operand = argument instanceof ScanOptions options ? options.getBytePattern() : argument;
+        if ((command.equals("del") || command.equals("unlink")) && operand instanceof byte[][] keys) {
+            listener.onDelete(keys);
+        } else if ((command.equals("keys") || command.equals("scan")) && operand instanceof byte[] pattern) {
+            listener.onSearch(pattern);
+        }
     }
 
     @Override

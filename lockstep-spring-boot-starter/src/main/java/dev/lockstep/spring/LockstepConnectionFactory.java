@@ -3,6 +3,7 @@ package dev.lockstep.spring;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.client.Session;
+import dev.lockstep.spring.internal.KeyCommandListener;
 import dev.lockstep.spring.internal.WriterProbe;
 import dev.lockstep.topology.Deployment;
 import io.lettuce.core.AbstractRedisClient;
@@ -16,7 +17,6 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -53,7 +53,7 @@ public class LockstepConnectionFactory extends FactorySettings {
     private final ClusterFactory foundCluster;
     private final Provider ofBytes;
     private volatile @Nullable StatefulRedisConnection<ByteBuffer, ByteBuffer> reactive;
-    private volatile @Nullable Consumer<byte[][]> deletionListener;
+    private volatile @Nullable KeyCommandListener keyCommandListener;
 
     /**
      * @param events a listener of {@code lockstep}
@@ -138,9 +138,9 @@ public class LockstepConnectionFactory extends FactorySettings {
         }
     }
 
-    /** For the starter's own use: reports the keys of each DEL and UNLINK of a blocking connection, on the caller's thread. */
-    public void onDeletion(Consumer<byte[][]> listener) {
-        deletionListener = listener;
+    /** For the starter's own use. */
+    public void setKeyCommandListener(KeyCommandListener listener) {
+        keyCommandListener = listener;
     }
 
     /** For the request that this thread works for, if any. */
@@ -202,7 +202,7 @@ public class LockstepConnectionFactory extends FactorySettings {
                 events,
                 lockstep::isCluster,
                 mayBeCluster() ? this::getClusterConnection : null,
-                deletionListener);
+                keyCommandListener);
     }
 
     @Override

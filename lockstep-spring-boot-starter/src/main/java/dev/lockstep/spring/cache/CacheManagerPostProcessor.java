@@ -7,6 +7,7 @@ import dev.lockstep.spring.internal.CacheDefinition;
 import dev.lockstep.spring.internal.DatabaseCacheFactory;
 import dev.lockstep.spring.internal.Delegates;
 import dev.lockstep.spring.internal.ExtendedManagers;
+import dev.lockstep.spring.internal.KeyCommandListener;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -17,7 +18,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -234,8 +234,8 @@ final class CacheManagerPostProcessor
     }
 
     @Override
-    public void onDeletion(Consumer<byte[][]> listener) {
-        extenders().get(0).common.factory().onDeletion(listener);
+    public void setKeyCommandListener(KeyCommandListener listener) {
+        extenders().get(0).common.factory().setKeyCommandListener(listener);
     }
 
     @Override

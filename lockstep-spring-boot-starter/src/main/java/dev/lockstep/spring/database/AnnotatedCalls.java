@@ -55,6 +55,9 @@ import org.springframework.util.function.SingletonSupplier;
  */
 final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
 
+    /** In place of a pattern. Such calls are marked, and their transactions stay where they are. */
+    private static final String UNKNOWN = "?";
+
     private static final String ENTERED = AnnotatedCalls.class.getName() + ".entered";
 
     private final BeanFactory beans;
@@ -246,25 +249,24 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
 
     /** The pattern that covers the cache of an annotation; empty if none does. Spring asks with the first call of a method. */
     private String patternOf(CacheOperation operation, String name) {
-        List<String> key = List.of(operation.getCacheManager(), name);
+        List<String> key = List.of(operation.getCacheManager(), operation.getCacheResolver(), name);
         String pattern = patternByCache.get(key);
         if (pattern == null) {
             String direct = caches.match(name, true);
-            String found =
-                    Objects.toString(direct != null ? direct : caches.match(actualName(operation, name), true), "");
+            String found = direct != null ? direct : patternOfActualName(operation, name);
             pattern = Objects.requireNonNullElse(patternByCache.putIfAbsent(key, found), found);
         }
         return pattern;
     }
 
     /** A manager may add to the name, or strip from it. */
-    private String actualName(CacheOperation operation, String name) {
+    private String patternOfActualName(CacheOperation operation, String name) {
         try {
             CacheManager manager = beans.getBean(ExtendedManagers.class).managerOf(operation);
             Cache cache = manager == null ? null : manager.getCache(name);
-            return cache == null ? name : cache.getName();
+            return cache == null ? UNKNOWN : Objects.toString(caches.match(cache.getName(), true), "");
         } catch (RuntimeException e) {
-            return name; // Spring's interceptor will meet the same failure
+            return UNKNOWN; // a later call may have the tenant that the manager needs
         }
     }
 

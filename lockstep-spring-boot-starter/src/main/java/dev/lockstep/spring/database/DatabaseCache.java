@@ -117,13 +117,12 @@ final class DatabaseCache implements Cache {
         }
         ReadThrough<Object, Object> values = keys.get().view(parts.values(), key.namespace());
         Object whole = key.structured();
-        if (group.fillsOnPut()) {
-            ManualLoad.abandon(this, key);
-        }
+
         boolean mayLoad = call == null ? group.fillsOnPut() && !parts.source().isHeld() : call.onlyReads();
         if (!mayLoad || CachedCall.isLoading(this, key)) {
             return found(values.peek(whole));
         }
+        ManualLoad.abandon(this, key);
         // A new transaction suspends only a transaction of the same source, together with its JPA state.
         boolean apart = call != null && call.isApart() && parts.source().inUse() != null;
         boolean showsNewest = apart || parts.source().showsNewest();
@@ -267,6 +266,22 @@ final class DatabaseCache implements Cache {
         }
     }
 
+    /** Takes no claim, since the value is older than this call. */
+    @Override
+    public @Nullable ValueWrapper putIfAbsent(Object key, @Nullable Object value) {
+        CachedCall withoutLoad = CachedCall.begin(false, false);
+        ValueWrapper found;
+        try {
+            found = get(key);
+        } finally {
+            withoutLoad.end();
+        }
+        if (found == null) {
+            put(key, value);
+        }
+        return found;
+    }
+
     /** Returns false if the put has to count as a change. */
     private boolean putManually(Object key, @Nullable Object value) {
         if (!group.fillsOnPut()) {
@@ -347,7 +362,10 @@ final class DatabaseCache implements Cache {
 
     /** @param key null if it is the whole cache */
     private void change(@Nullable Object key) {
-        Eviction eviction = keys.get().eviction(key);
+        change(keys.get().eviction(key), key);
+    }
+
+    void change(Eviction eviction, @Nullable Object key) {
         TransactionChanges changes = TransactionChanges.findOrBegin();
         CachedCall call = CachedCall.current();
         if (call != null && !call.isElsewhere()) {

@@ -229,7 +229,7 @@ final class DatabaseCaches
         openAll();
         TemplateDeletions deletions = new TemplateDeletions(groups.values(), managers);
         if (!deletions.isEmpty()) {
-            managers.onDeletion(deletions);
+            managers.setKeyCommandListener(deletions);
         }
         Map<String, List<CacheOperation>> operations = AnnotatedNames.in(beans);
         Set<String> annotated = operations.keySet();

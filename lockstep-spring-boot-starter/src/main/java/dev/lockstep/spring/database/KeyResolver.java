@@ -223,6 +223,16 @@ final class KeyResolver {
                 evictsPlain ? plainEviction(prefix, isPattern ? null : key) : null);
     }
 
+    /** For keys whose entries of Spring the application has deleted itself. */
+    Eviction evictionOfDeleted(String prefix, List<Object> keys) {
+        return new Eviction(
+                evictedLayouts.stream()
+                        .map(one -> Namespace.of(nameOf(prefix, one)))
+                        .toList(),
+                keys,
+                null);
+    }
+
     private Runnable plainEviction(String prefix, @Nullable Object key) {
         // At the commit, the application's writer may no longer know the tenant.
         Runnable eviction = (plain.writerRewrites(prefix) ? plain : plainEvictions).prepareEviction(key);

@@ -1,20 +1,23 @@
 package dev.lockstep.spring.database;
 
 import dev.lockstep.spring.internal.ExtendedManagers;
+import dev.lockstep.spring.internal.KeyCommandListener;
 import java.nio.charset.StandardCharsets;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Consumer;
+import java.util.Set;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Evicts from a database cache when the application deletes the key that Spring's cache would have, such as {@code prices::17}. */
-final class TemplateDeletions implements Consumer<byte[][]> {
+final class TemplateDeletions implements KeyCommandListener {
 
-    /** Each eviction may wait for a lease, so more keys in one command clear the cache. */
-    private static final int MAX_SINGLE_EVICTIONS = 4;
+    private static final Logger log = LoggerFactory.getLogger(TemplateDeletions.class);
 
+    private static final Set<String> LOADING_METHODS = Set.of("get", "retrieve", "load", "loadCacheValue");
     private static final List<String> CACHE_PACKAGES =
             List.of("dev.lockstep.spring.cache.", "org.springframework.data.redis.cache.");
 
@@ -34,28 +37,43 @@ final class TemplateDeletions implements Consumer<byte[][]> {
     }
 
     @Override
-    public void accept(byte[][] deleted) {
+    public void onDelete(byte[][] deleted) {
         List<String> texts = Stream.of(deleted)
                 .map(key -> new String(key, StandardCharsets.UTF_8))
                 .toList();
         prefixes.forEach((cache, prefix) -> {
-            List<String> keys =
-                    texts.stream().filter(text -> text.startsWith(prefix)).toList();
-            if (keys.isEmpty() || isCalledByCache()) {
-                return;
-            }
-            if (keys.size() > MAX_SINGLE_EVICTIONS) {
-                cache.clear();
-            } else {
-                keys.forEach(key -> cache.evict(key.substring(prefix.length())));
+            List<Object> keys = texts.stream()
+                    .filter(text -> text.startsWith(prefix))
+                    .<Object>map(text -> text.substring(prefix.length()))
+                    .toList();
+            if (!keys.isEmpty() && !isCalledByCache()) {
+                cache.change(cache.group.rootKeys().evictionOfDeleted(prefix, keys), keys);
             }
         });
     }
 
-    /** An eviction deletes Spring's key too, perhaps later, on another thread, or through the application's writer. */
+    @Override
+    public void onSearch(byte[] pattern) {
+        String text = new String(pattern, StandardCharsets.UTF_8);
+        prefixes.forEach((cache, prefix) -> {
+            if (text.startsWith(prefix) && !isCalledByCache() && cache.group.isFirst("search")) {
+                log.warn(
+                        "The application searches Redis for keys under {}, but the database cache {} has other keys. If it deletes what it"
+                                + " finds, old values stay. Call Cache.clear() there, or remove {}",
+                        prefix,
+                        cache.getName(),
+                        cache.group.mainSetting());
+            }
+        });
+    }
+
+    /** An eviction deletes Spring's key too, perhaps on another thread. The application's loader may also run within a cache. */
     private static boolean isCalledByCache() {
         return StackWalker.getInstance()
-                .walk(frames ->
-                        frames.anyMatch(frame -> CACHE_PACKAGES.stream().anyMatch(frame.getClassName()::startsWith)));
+                .walk(frames -> frames.filter(
+                                frame -> CACHE_PACKAGES.stream().anyMatch(frame.getClassName()::startsWith))
+                        .findFirst())
+                .filter(frame -> !LOADING_METHODS.contains(frame.getMethodName()))
+                .isPresent();
     }
 }

@@ -1,7 +1,6 @@
 package dev.lockstep.spring.internal;
 
 import dev.lockstep.client.Lockstep;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.interceptor.CacheOperation;
@@ -26,6 +25,6 @@ public interface ExtendedManagers {
     @Nullable
     CacheManager managerOf(CacheOperation operation);
 
-    /** Reports the keys that are deleted through the default manager's connection factory. */
-    void onDeletion(Consumer<byte[][]> listener);
+    /** Listens on the default manager's connection factory. */
+    void setKeyCommandListener(KeyCommandListener listener);
 }

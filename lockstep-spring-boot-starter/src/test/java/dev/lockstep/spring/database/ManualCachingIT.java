@@ -127,7 +127,7 @@ class ManualCachingIT {
         if (evicted) {
             Shop.elsewhere(() -> named.evictIfPresent(id));
         }
-        named.put(id, price);
+        named.putIfAbsent(id, price);
         assertThat(named.get(id, Integer.class)).isEqualTo(stored);
     }
 

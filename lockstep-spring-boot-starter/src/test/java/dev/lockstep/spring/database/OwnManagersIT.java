@@ -8,6 +8,7 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.spring.Tenant;
 import dev.lockstep.spring.internal.EffectiveSettings;
 import java.util.List;
@@ -205,9 +206,17 @@ class OwnManagersIT {
             template.delete("prices::1");
             assertThat(cache.get(1)).isNull();
             assertThat(cache.get(2)).isNotNull();
-            template.unlink(
-                    IntStream.range(2, 20).mapToObj(id -> "prices::" + id).toList());
+            template.opsForValue().set("prices::counter", "1");
+            cache.get(
+                    50,
+                    () -> template.unlink(IntStream.range(2, 20)
+                            .mapToObj(id -> "prices::" + id)
+                            .toList()));
             assertThat(cache.get(2)).isNull();
+            try (LogLines log = new LogLines(TemplateDeletions.class.getName())) {
+                assertThat(template.keys("prices::*")).containsExactly("prices::counter");
+                assertThat(log.lines()).anyMatch(line -> line.contains("keys under prices::"));
+            }
         });
     }
 
