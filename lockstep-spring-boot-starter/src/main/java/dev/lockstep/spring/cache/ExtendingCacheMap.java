@@ -30,6 +30,7 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
     private final Set<String> resolving = new HashSet<>();
 
     /** Created at a thread's last miss, since the manager's overrides may block, and must not run with this map locked. */
+    @SuppressWarnings("ThreadLocalUsage") // one for each manager
     private final ThreadLocal<@Nullable Missing> missing = new ThreadLocal<>();
 
     /** @param cache null while it is being created */

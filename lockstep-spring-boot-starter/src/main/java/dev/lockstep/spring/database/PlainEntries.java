@@ -72,7 +72,10 @@ final class PlainEntries extends RedisCache implements ValueCodec<Object>, Defer
     }
 
     boolean hasSameEncoding(@Nullable Object one, @Nullable Object other) {
-        return one == null || other == null ? one == other : Arrays.equals(encode(one), encode(decode(encode(other))));
+        if (one == null || other == null) {
+            return one == other;
+        }
+        return Arrays.equals(encode(one), encode(decode(encode(other))));
     }
 
     Duration expiryOf(Object key, @Nullable Object value, boolean synchronizedLoad) {
