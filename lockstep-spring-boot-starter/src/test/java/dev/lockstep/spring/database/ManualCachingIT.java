@@ -93,6 +93,7 @@ class ManualCachingIT {
     }
 
     private void before(RedisTemplate<String, Integer> redis, int id) {
+        // [readme]
         Integer price = redis.opsForValue().get("price:" + id);
         if (price == null) {
             price = load(id);
@@ -100,13 +101,16 @@ class ManualCachingIT {
         }
         update(id, price + 1);
         redis.delete("price:" + id);
+        // [/readme]
     }
 
     private void after(CacheManager cacheManager, int id) {
+        // [readme]
         Cache prices = cacheManager.getCache("prices");
         Integer price = prices.get(id, () -> load(id));
         update(id, price + 1);
         prices.evict(id);
+        // [/readme]
     }
 
     private Integer load(int id) {
