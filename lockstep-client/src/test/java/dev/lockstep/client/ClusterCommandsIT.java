@@ -270,6 +270,17 @@ class ClusterCommandsIT {
     }
 
     @Test
+    void theMessagesOfAChannelArePublishedOnOneNode() {
+        redis.primaries().forEach(server -> server.command("CONFIG", "RESETSTAT"));
+        for (int i = 0; i < 30; i++) {
+            cache.primary().sync().publish("orders", "message " + i);
+        }
+        assertThat(redis.primaries())
+                .map(server -> String.valueOf(server.command("INFO", "commandstats")))
+                .anyMatch(stats -> stats.contains("cmdstat_publish:calls=30,"));
+    }
+
+    @Test
     void eventsOfKeysAreHeardFromAllShards() {
         redis.primaries().forEach(server -> server.command("CONFIG", "SET", "notify-keyspace-events", "K$"));
         List<String> heard = new CopyOnWriteArrayList<>();

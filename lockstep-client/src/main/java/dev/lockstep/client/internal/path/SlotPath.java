@@ -144,6 +144,9 @@ public final class SlotPath {
             Part part = new Part(CommandType.SCAN, step, List.of(), scan::about, whole);
             whole.add(part);
             path.submit(path.call(part, step, traits, -1), scan.shard());
+        } else if (!arguments.isEmpty() && CommandNames.of(command.getType()).equals("PUBLISH")) {
+            // The cluster bus keeps messages in order only if they come from one node.
+            path.submit(path.call(command, request, traits, -1), routes.any(KeySlot.of(arguments.get(0))));
         } else if (join == null) {
             path.submit(path.call(command, request, traits, namedSlot(command.getType(), arguments)), null);
         } else {

@@ -272,11 +272,16 @@ public final class Routes {
     /** A shard for a call that any shard can execute. Prefers a shard whose primary's lane is open. */
     @Nullable
     public ShardRoute any() {
+        return any(turn.getAndIncrement());
+    }
+
+    /** As {@link #any()}, with the same shard for the same hash while its lane is open. */
+    public @Nullable ShardRoute any(int hash) {
         List<ShardRoute> now = shards;
         if (now.isEmpty()) {
             return null; // no shard is known yet
         }
-        int start = Math.floorMod(turn.getAndIncrement(), now.size());
+        int start = Math.floorMod(hash, now.size());
         for (int i = 0; i < now.size(); i++) {
             ShardRoute shard = now.get((start + i) % now.size());
             if (shard.primary.address() != null) {
