@@ -3,6 +3,7 @@ package dev.lockstep.readthrough;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLTransientException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -76,10 +77,21 @@ public final class Changes {
      * @throws SQLException if the database refuses; then roll back
      */
     public void beforeCommit(Connection transaction) throws SQLException {
-        invalidate(Objects.requireNonNull(transaction, "transaction"));
+        invalidate(Objects.requireNonNull(transaction, "transaction"), false);
     }
 
-    private void invalidate(@Nullable Connection transaction) throws SQLException {
+    /**
+     * As {@link #beforeCommit}, for a transaction that reports its changes in several calls, and waits for near caches only once.
+     *
+     * @return how long the caller must wait before it commits
+     */
+    public Duration prepareCommit(Connection transaction) throws SQLException {
+        long leaseNanos = invalidate(Objects.requireNonNull(transaction, "transaction"), true);
+        changed.forEach((cache, byLock) -> byLock.values().forEach(cache::dropNear));
+        return Duration.ofNanos(leaseNanos);
+    }
+
+    private long invalidate(@Nullable Connection transaction, boolean defersLease) throws SQLException {
         Map<Integer, List<Cell>> cells = new HashMap<>();
         Set<Integer> leaseIds = new HashSet<>();
         List<Writer> writers = new ArrayList<>();
@@ -102,14 +114,14 @@ public final class Changes {
             cache.countChange();
         }
         if (writers.isEmpty()) {
-            return;
+            return 0;
         }
         leaseIds.addAll(cells.keySet()); // another process may have opened a namespace as a cache
         try {
             for (Writer writer : writers) {
                 writer.announce();
             }
-            writers.get(0).invalidate(transaction, cells, leaseIds);
+            return writers.get(0).invalidate(transaction, cells, leaseIds, defersLease);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new SQLTransientException(
@@ -147,7 +159,7 @@ public final class Changes {
      */
     public void committed() {
         try {
-            invalidate(null);
+            invalidate(null, false);
         } catch (SQLException e) {
             afterwards(); // without the gate, only Redis can be told
             changed.keySet().forEach(ReadThrough::awaitLease);

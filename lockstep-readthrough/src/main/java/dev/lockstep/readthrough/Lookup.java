@@ -33,7 +33,7 @@ public final class Lookup<V> implements AutoCloseable {
 
         void loaded(String payload, long maxMillis);
 
-        void refused();
+        void close();
     }
 
     private final boolean found;
@@ -105,8 +105,8 @@ public final class Lookup<V> implements AutoCloseable {
     public void close() {
         Claim mine = claim;
         claim = null;
-        if (mine != null && mine.holds()) {
-            mine.refused();
+        if (mine != null) {
+            mine.close();
         }
     }
 }

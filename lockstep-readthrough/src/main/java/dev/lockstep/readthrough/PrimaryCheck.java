@@ -4,6 +4,7 @@ import dev.lockstep.readthrough.ConnectionChecks.Asked;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.IdentityHashMap;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,6 +41,9 @@ public final class PrimaryCheck {
 
     /** Where the physical connections led before the load used them. */
     private final IdentityHashMap<Connection, Origin> before = new IdentityHashMap<>(2);
+
+    /** The write counts of the physical connections whose transactions were idle after the lookup. */
+    private final IdentityHashMap<Connection, OptionalLong> writesWhenIdle = new IdentityHashMap<>(2);
 
     private boolean pinned;
     private boolean unpinned;
@@ -166,6 +170,41 @@ public final class PrimaryCheck {
         return begins;
     }
 
+    /** Whether {@link #markIfIdle} may succeed. Sends no query. */
+    public boolean mayBeIdle(Connection connection) {
+        try {
+            return !isBehindProxy() && MysqlSession.state(connection) == MysqlSession.State.IDLE;
+        } catch (SQLException e) {
+            return false;
+        }
+    }
+
+    /**
+     * Records that a transaction on MySQL or MariaDB has not read or written yet, and returns whether that is so. Its snapshot will then be
+     * newer than the lookup. Call this between the lookup and the load's first statement.
+     */
+    public boolean markIfIdle(Connection connection) {
+        try {
+            OptionalLong writes = mayBeIdle(connection) ? MysqlSession.writeCount(connection) : OptionalLong.empty();
+            // A failed statement does not update the driver's flag, but that query has.
+            if (writes.isEmpty() || !mayBeIdle(connection)) {
+                return false;
+            }
+            writesWhenIdle.put(Sql.physical(connection), writes);
+            return true;
+        } catch (SQLException e) {
+            return false;
+        }
+    }
+
+    /** A flag that the load has not set proves nothing, since a proxy may never set it. */
+    private boolean hasOnlyReadSinceIdle(Connection connection) throws SQLException {
+        OptionalLong writes = writesWhenIdle.get(Sql.physical(connection));
+        return writes != null
+                && MysqlSession.state(connection) == MysqlSession.State.IN_TRANSACTION
+                && writes.equals(MysqlSession.writeCount(connection));
+    }
+
     /**
      * Whether a value may be {@linkplain Lookup#fill kept} that this connection has read: whether the primary has answered, and with
      * what is committed. In doubt it may not.
@@ -186,7 +225,8 @@ public final class PrimaryCheck {
                     return false;
                 }
             }
-            return outcome() == Outcome.PRIMARY && checks.showsCommitted(connection, older);
+            return outcome() == Outcome.PRIMARY
+                    && checks.showsCommitted(connection, older && !hasOnlyReadSinceIdle(connection));
         } catch (SQLException e) {
             unsure |= unproven;
             return false;

@@ -6,11 +6,14 @@ import java.util.function.LongSupplier;
 /** Notices when a cache costs its readers more than it saves: logs why, and opens the {@link Bypass}. */
 final class ReadCosts {
 
+    private static final long MIN_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+
     private final Cells cells;
     private final CacheSpec<?> spec;
     private final LongSupplier clock;
     private final Warnings warnings;
     private final Bypass bypass = new Bypass();
+    private volatile long adaptiveWaitNanos = Long.MAX_VALUE;
 
     ReadCosts(Cells cells, CacheSpec<?> spec, LongSupplier clock, Warnings warnings) {
         this.cells = cells;
@@ -47,6 +50,15 @@ final class ReadCosts {
                 spec.longestLoadMillis());
         bypass.open(cell.key(), clock.getAsLong(), Math.max(Bypass.SHORTEST, 5 * loadNanos));
         return true;
+    }
+
+    long adaptiveWaitNanos() {
+        return Math.min(adaptiveWaitNanos, spec.patienceNanos());
+    }
+
+    /** A quick load after a timeout shows that the holder of the claim was blocked, perhaps by its waiter. A slow one raises the limit again. */
+    void loadedAfterTimeout(long loadNanos) {
+        adaptiveWaitNanos = Math.max(MIN_WAIT_NANOS, 2 * loadNanos);
     }
 
     void waitedInVain() {

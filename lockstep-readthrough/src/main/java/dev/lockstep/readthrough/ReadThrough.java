@@ -144,7 +144,15 @@ public final class ReadThrough<K, V> {
      * <p>Waits like {@link #get} while another caller loads the value.
      */
     public Lookup<V> lookUp(K key) {
-        return lookUp(key, true);
+        return lookUp(key, Reads.Wait.FULL);
+    }
+
+    /**
+     * As {@link #lookUp}, for a caller on which the other load may depend, such as a service that it calls. Once a wait has timed out, later
+     * ones last at most twice as long as the load that followed it, which ends when the result is filled or closed.
+     */
+    public Lookup<V> lookUpWithAdaptiveWait(K key) {
+        return lookUp(key, Reads.Wait.ADAPTIVE);
     }
 
     /**
@@ -152,12 +160,12 @@ public final class ReadThrough<K, V> {
      * waiting for that connection. It then loads, too, and its value is not kept.
      */
     public Lookup<V> lookUpWithoutWaiting(K key) {
-        return lookUp(key, false);
+        return lookUp(key, Reads.Wait.NONE);
     }
 
-    private Lookup<V> lookUp(K key, boolean mayWait) {
+    private Lookup<V> lookUp(K key, Reads.Wait wait) {
         Lookup<V> found = near == null ? null : near.find(cells, key);
-        return found == null ? reads.claim(cells, key, mayWait) : found;
+        return found == null ? reads.claim(cells, key, wait) : found;
     }
 
     /** As {@link #lookUp}, for a caller that will not fill a missing value. Does not wait for other loads. */
@@ -244,10 +252,14 @@ public final class ReadThrough<K, V> {
         if (!changed.isEmpty()) {
             changes.increment();
             deleteSurely(changed.stream().map(Cell::key).toArray(String[]::new));
-            if (near != null) {
-                near.forget(changed);
-            }
+            dropNear(changed);
             pause(RecentNames.remembered(changed));
+        }
+    }
+
+    void dropNear(Collection<Cell> changed) {
+        if (near != null) {
+            near.forget(changed);
         }
     }
 

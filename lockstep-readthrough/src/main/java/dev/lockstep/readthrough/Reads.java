@@ -26,6 +26,13 @@ final class Reads<K, V> {
     private static final long FIRST_PAUSE = TimeUnit.MILLISECONDS.toNanos(1);
     private static final long LONGEST_PAUSE = TimeUnit.MILLISECONDS.toNanos(10);
 
+    /** How long a lookup waits for another caller's load. */
+    enum Wait {
+        NONE,
+        ADAPTIVE,
+        FULL
+    }
+
     /** Receives each hit; must not block. */
     interface HitListener<K> {
         void onHit(Cells cells, K key, String payload);
@@ -89,6 +96,9 @@ final class Reads<K, V> {
         long changes;
         /** Whether it waits beyond its patience, for a load of this process. */
         boolean overtime;
+
+        boolean waitsAdaptively;
+        boolean waitTimedOut;
 
         Read(Cells cells, K key) {
             this.cells = cells;
@@ -224,6 +234,9 @@ final class Reads<K, V> {
 
         private void keep(String payload, long maxMillis, boolean mayBeKept, long loadNanos) {
             costs.read(cell, began, missed, loadNanos);
+            if (waitTimedOut) {
+                costs.loadedAfterTimeout(loadNanos);
+            }
             if (holds() && mayBeKept && !costs.tookTooLong(cell, loadNanos)) {
                 ExpiringPayload life =
                         ExpiringPayload.of(Payload.stamped(payload, stamp(), value), maxMillis, spec, sources);
@@ -248,9 +261,17 @@ final class Reads<K, V> {
             end();
         }
 
-        /** Others may fill the key, and need not wait for this one. */
         @Override
-        public void refused() {
+        public void close() {
+            if (holds()) {
+                refused();
+            } else if (waitTimedOut) {
+                costs.loadedAfterTimeout(sources.clock().getAsLong() - loadBegan);
+            }
+        }
+
+        /** Others may fill the key, and need not wait for this one. */
+        void refused() {
             entries.remove(cell.key(), reading.claim());
             end();
         }
@@ -263,7 +284,7 @@ final class Reads<K, V> {
         void await(long pause, boolean byLoader) {
             long now = sources.clock().getAsLong();
             if (until == 0) {
-                until = now + spec.patienceNanos();
+                until = now + (waitsAdaptively ? costs.adaptiveWaitNanos() : spec.patienceNanos());
                 missed = true;
                 waits.increment();
             }
@@ -275,6 +296,7 @@ final class Reads<K, V> {
                 overtime = byLoader && (loads.isBusy(key, began) || (before && other != null));
                 if (!(overtime || before) || Thread.currentThread().isInterrupted()) {
                     costs.waitedInVain();
+                    waitTimedOut = waitsAdaptively && !Thread.currentThread().isInterrupted();
                     reading = reading.after(SeenEntry.NOTHING, SeenEntry.NOTHING);
                     return;
                 }
@@ -359,8 +381,9 @@ final class Reads<K, V> {
     }
 
     /** For a caller that loads by itself: the value, or else the claim, unless another reader has that. */
-    Lookup<V> claim(Cells cells, K key, boolean mayWait) {
+    Lookup<V> claim(Cells cells, K key, Wait wait) {
         Read read = new Read(cells, key);
+        read.waitsAdaptively = wait == Wait.ADAPTIVE;
         for (long pause = FIRST_PAUSE; ; pause = Math.min(2 * pause, LONGEST_PAUSE)) {
             read.send();
             read.receive();
@@ -368,7 +391,7 @@ final class Reads<K, V> {
                 return Lookup.found(read.value);
             }
             ask(List.of(read));
-            if (!mayWait && read.reading.next() == Reading.Step.AWAIT) {
+            if (wait == Wait.NONE && read.reading.next() == Reading.Step.AWAIT) {
                 read.reading = read.reading.after(SeenEntry.NOTHING, SeenEntry.NOTHING);
             }
             if (read.holds() || read.reading.next() == Reading.Step.LEAVE) {

@@ -62,14 +62,21 @@ final class Writer {
      * @param transaction null if the change is committed already. Any later claim then loads the new value, so no lock is needed
      * @param changed what to delete, by the locks of the namespaces
      * @param leaseIds of the near caches that may hold these keys
+     * @param defersLease whether the caller waits for the near caches
+     * @return their longest lease, in nanoseconds
      */
-    void invalidate(@Nullable Connection transaction, Map<Integer, List<Cell>> changed, Set<Integer> leaseIds)
+    long invalidate(
+            @Nullable Connection transaction,
+            Map<Integer, List<Cell>> changed,
+            Set<Integer> leaseIds,
+            boolean defersLease)
             throws SQLException, InterruptedException {
         List<Cell> deleted = changed.values().stream().flatMap(List::stream).toList();
         Map<Integer, List<String>> keysBySlot =
                 deleted.stream().collect(groupingBy(Cell::slot, mapping(Cell::key, toList())));
         long until = clock.getAsLong() + patience;
         long pause = RecentNames.remembered(deleted);
+        long leaseNanos = 0;
         Writing writing = Writing.of(keysBySlot.keySet());
         while (writing.next() != Writing.Step.COMMIT) {
             switch (writing.next()) {
@@ -82,7 +89,7 @@ final class Writer {
                 case DELETE -> {
                     Map<Integer, CompletionStage<String>> sent = delete(writing, keysBySlot, gate, entries);
                     KnownGate belief = transaction == null ? gate.fresh() : transactions.read(transaction);
-                    pause = Math.max(pause, longestLease(belief, leaseIds));
+                    leaseNanos = Math.max(leaseNanos, longestLease(belief, leaseIds));
                     writing = writing.after(histories(sent, until), belief, clock.getAsLong() - until < 0);
                     if (writing.next() == Writing.Step.DELETE) {
                         gate.notice();
@@ -97,15 +104,16 @@ final class Writer {
                     Long since = writing.since();
                     for (int cache : leaseIds) {
                         // Read again, since a process may have added a near cache meanwhile.
-                        pause = Math.max(pause, gate.nearNanos(cache));
+                        leaseNanos = Math.max(leaseNanos, gate.nearNanos(cache));
                     }
                     long belief = since == null ? 0 : since + KnownGate.LASTS - clock.getAsLong();
-                    TimeUnit.NANOSECONDS.sleep(Math.max(belief, pause));
+                    TimeUnit.NANOSECONDS.sleep(Math.max(Math.max(belief, pause), defersLease ? 0 : leaseNanos));
                     writing = writing.after();
                 }
                 case COMMIT -> {}
             }
         }
+        return leaseNanos;
     }
 
     /** A near cache may still trust a state that the writer relies on, even after a later state has dropped its lease. */

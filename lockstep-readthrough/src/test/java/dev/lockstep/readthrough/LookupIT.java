@@ -87,6 +87,24 @@ class LookupIT {
     }
 
     @Test
+    void aNestedLoadOfTheSameKeyWaitsInFullOnlyOnce() throws Exception {
+        with(TestDatabase.h2(), (database, shop) -> {
+            ReadThrough<Integer, Integer> prices =
+                    shop.cache("nested", CacheSpec.json(Integer.class).waitForOthers(Duration.ofSeconds(1)));
+            CompletableFuture<Void> loads = CompletableFuture.runAsync(() -> {
+                for (int key = 0; key < 100; key++) {
+                    try (Lookup<Integer> outer = prices.lookUpWithAdaptiveWait(key)) {
+                        prices.lookUpWithAdaptiveWait(key).close();
+                        outer.fill(key);
+                    }
+                }
+            });
+            assertThat(loads).succeedsWithin(Duration.ofSeconds(40));
+            assertThat(prices.stats().waits()).isGreaterThan(50);
+        });
+    }
+
+    @Test
     void whoGivesUpLetsOthersFill() throws Exception {
         with(TestDatabase.h2(), (database, shop) -> {
             ReadThrough<Integer, Integer> prices =

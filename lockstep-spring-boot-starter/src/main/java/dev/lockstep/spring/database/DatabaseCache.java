@@ -16,7 +16,6 @@ import org.slf4j.LoggerFactory;
 import org.springframework.cache.Cache;
 import org.springframework.cache.support.SimpleValueWrapper;
 import org.springframework.dao.DataAccessResourceFailureException;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
@@ -81,7 +80,7 @@ final class DatabaseCache implements Cache {
 
     @Override
     public @Nullable ValueWrapper get(Object key) {
-        return find(keys.get().resolve(key), CachedCall.current(), !group.fillsOnPut());
+        return find(keys.get().resolve(key), CachedCall.current(), false);
     }
 
     /** Whether the current transaction has changed it, so that only this transaction sees what it has written. */
@@ -92,9 +91,9 @@ final class DatabaseCache implements Cache {
 
     /**
      * @param call whose method is called if nothing is found; null if the application asks the cache itself
-     * @param mayWait for another caller's load. That of a {@link ManualLoad} may never come
+     * @param synchronizedLoad whether the application has asked for one load at a time
      */
-    private @Nullable ValueWrapper find(ResolvedKey key, @Nullable CachedCall call, boolean mayWait) {
+    private @Nullable ValueWrapper find(ResolvedKey key, @Nullable CachedCall call, boolean synchronizedLoad) {
         CacheOpener.OpenCache parts = opening.find();
         if (parts == null || isChangedHere(key)) {
             return null;
@@ -126,7 +125,12 @@ final class DatabaseCache implements Cache {
         // A new transaction suspends only a transaction of the same source, together with its JPA state.
         boolean apart = call != null && call.isApart() && parts.source().inUse() != null;
         boolean showsNewest = apart || parts.source().showsNewest();
-        Lookup<Object> lookup = showsNewest ? lookUp(values, parts.source(), whole, mayWait) : values.peek(whole);
+        Lookup<Object> lookup =
+                showsNewest ? lookUp(values, parts.source(), whole, synchronizedLoad) : values.peek(whole);
+        if (!showsNewest && !lookup.isFound() && parts.source().isInIdleTransaction()) {
+            showsNewest = true;
+            lookup = values.lookUpWithoutWaiting(whole);
+        }
         if (lookup.isFound()) {
             return found(lookup);
         }
@@ -134,11 +138,9 @@ final class DatabaseCache implements Cache {
             FirstLevelCaches.empty();
         }
         PendingLoad load = new PendingLoad(this, key, lookup, parts.source(), apart);
-        if (!showsNewest || (lookup.mayFill() && load.isInVain())) {
+        if (!showsNewest || (lookup.mayFill() && !load.checkTransaction())) {
             willNotKeep();
             load.giveUp(); // now, so that nobody waits for it
-        } else if (!lookup.mayFill()) {
-            load.giveUp();
         }
         if (call == null) {
             if (showsNewest) {
@@ -146,13 +148,19 @@ final class DatabaseCache implements Cache {
             }
         } else if (lookup.mayFill() || isNeverOlder()) {
             call.add(load);
+        } else {
+            call.atEnd(lookup::close); // which measures the load
         }
         return null;
     }
 
-    private static Lookup<Object> lookUp(
-            ReadThrough<Object, Object> values, ValueSource source, Object whole, boolean mayWait) {
-        return !mayWait || source.isHeld() ? values.lookUpWithoutWaiting(whole) : values.lookUp(whole);
+    private Lookup<Object> lookUp(
+            ReadThrough<Object, Object> values, ValueSource source, Object key, boolean synchronizedLoad) {
+        // The put of a ManualLoad may never come.
+        if (source.isHeld() || (group.fillsOnPut() && !synchronizedLoad)) {
+            return values.lookUpWithoutWaiting(key);
+        }
+        return synchronizedLoad ? values.lookUp(key) : values.lookUpWithAdaptiveWait(key);
     }
 
     private void willNotKeep() {
@@ -261,7 +269,7 @@ final class DatabaseCache implements Cache {
                 before.put(key, value);
             }
             keep(call, resolved, value, false);
-        } else if (call != null || !putManually(key, value)) {
+        } else if (call != null || !new ManualPut(this, keys.get()).tryFill(key, value)) {
             change(key);
         }
     }
@@ -280,62 +288,6 @@ final class DatabaseCache implements Cache {
             put(key, value);
         }
         return found;
-    }
-
-    /** Returns false if the put has to count as a change. */
-    private boolean putManually(Object key, @Nullable Object value) {
-        if (!group.fillsOnPut()) {
-            if (group.isFirst("put")) {
-                log.warn(
-                        "Cache.put on the cache {} evicts the key instead of storing the value. If your code puts what it has loaded"
-                                + " after a miss, set {}.fill-on-put=true",
-                        name,
-                        group.property());
-            }
-            return false;
-        }
-        // In a transaction, the update may follow the put, as it does with JPA.
-        boolean inTransaction = TransactionSynchronizationManager.isActualTransactionActive();
-        Cache ordinary = keys.get().ordinary();
-        if (ordinary != null && !inTransaction) {
-            change(key);
-            ordinary.put(key, value);
-            return true;
-        }
-        ResolvedKey resolved = keys.get().resolve(key);
-        PendingLoad load = ManualLoad.take(this, resolved);
-        try {
-            if (load == null || inTransaction || source().isHeld() || !load.mayFillOnPut()) {
-                if (group.isFirst("put")) {
-                    log.info(
-                            "A Cache.put on the cache {} evicts its key. It stores a value only outside of a transaction, after its thread has"
-                                    + " missed the key and queried the cache's database. For values from another service, set {}.fill-on-put=any-load",
-                            name,
-                            group.property());
-                }
-                return false;
-            }
-            if (load.hasClaim()) {
-                load.loaded(value, false);
-                return true;
-            }
-        } finally {
-            if (load != null) {
-                load.giveUp();
-            }
-        }
-        return agreesWith(resolved, value);
-    }
-
-    /**
-     * Whether the cache has this value or none, once the caller with the claim has finished. An eviction is then needless, and would keep a
-     * key with many readers from ever being filled.
-     */
-    private boolean agreesWith(ResolvedKey key, @Nullable Object value) {
-        try (Lookup<Object> now =
-                lookUp(keys.get().view(values(), key.namespace()), source(), key.structured(), true)) {
-            return now.isFound() ? keys.get().plain().hasSameEncoding(now.value(), value) : now.mayFill();
-        }
     }
 
     private void keep(CachedCall call, ResolvedKey key, @Nullable Object value, boolean synchronizedLoad) {

@@ -15,7 +15,7 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Evicts within transactions that Spring does not manage, such as those of a routing DataSource. Their commit cannot be intercepted, so
+ * Evicts within transactions that Spring does not manage, such as those of a routing DataSource. Spring does not report their commit, so
  * each eviction takes its locks at once. The database holds them until the transaction ends, and no reader fills the keys before that.
  */
 final class ExternalTransactions implements AutoCloseable {

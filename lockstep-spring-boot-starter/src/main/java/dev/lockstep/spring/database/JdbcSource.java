@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
@@ -117,14 +118,29 @@ final class JdbcSource implements ValueSource {
     }
 
     @Override
+    public boolean isInIdleTransaction() {
+        return FirstLevelCaches.areEmpty() && testBound(caches.checkConnections(true)::mayBeIdle);
+    }
+
+    @Override
+    public boolean markIfIdle(PrimaryCheck check) {
+        return TransactionSynchronizationManager.isActualTransactionActive() && testBound(check::markIfIdle);
+    }
+
+    @Override
     public boolean mayShow(PrimaryCheck check, boolean older) {
+        return testBound(connection -> mayKeep(check, connection, older));
+    }
+
+    /** False if Spring has bound no connection to this thread. */
+    private boolean testBound(Predicate<Connection> test) {
         DataSource bound = routes.bound();
         if (bound == null) {
             return false;
         }
         Connection connection = DataSourceUtils.getConnection(bound);
         try {
-            return mayKeep(check, connection, older);
+            return test.test(connection);
         } finally {
             DataSourceUtils.releaseConnection(connection, bound);
         }
@@ -228,7 +244,7 @@ final class JdbcSource implements ValueSource {
                 boolean watched = CachedCall.isLoading() || check.isBehindProxy();
                 open.add(connection, watched, enlisted);
                 if (!enlisted && isInUse()) {
-                    eachLoad(load -> load.takesAnother(connection));
+                    eachLoad(load -> load.addUncheckedConnection(connection));
                 }
                 return watched ? WatchedConnection.of(connection, this, enlisted) : connection;
             }
@@ -309,7 +325,12 @@ final class JdbcSource implements ValueSource {
         if (connection.getAutoCommit() || connection.isReadOnly() || isRoutedElsewhere(connection)) {
             return false;
         }
-        changes.beforeCommit(connection);
+        DelayedCommit commit = DelayedCommit.install(connection);
+        if (commit == null) {
+            changes.beforeCommit(connection);
+        } else {
+            commit.delayBy(changes.prepareCommit(connection));
+        }
         return true;
     }
 

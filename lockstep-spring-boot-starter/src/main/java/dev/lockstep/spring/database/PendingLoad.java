@@ -62,9 +62,14 @@ final class PendingLoad {
         return cache.group == other.group && key.isSameEntry(otherKey);
     }
 
-    /** Whether it is certain before the load that the value will not be kept. */
-    boolean isInVain() {
-        return (older && !apart && !source.mayShow(connections.check, true)) || source.isInStaleExternalTransaction();
+    /** Checks the caller's transaction before the load. Returns false if the value will certainly not be cached. */
+    boolean checkTransaction() {
+        boolean usesCallersConnection = older && !apart;
+        if (usesCallersConnection && source.markIfIdle(connections.check)) {
+            return true;
+        }
+        return (!usesCallersConnection || source.mayShow(connections.check, true))
+                && !source.isInStaleExternalTransaction();
     }
 
     /** Records a statement's connection. That of a transaction is checked at its commit or the method's end. */
@@ -72,11 +77,12 @@ final class PendingLoad {
         if (of == source) {
             queries.incrementAndGet();
             isQuerying = true;
+            if (isEnlisted && enlisted.add(used) && hasClaim()) {
+                connections.check.markIfIdle(used);
+            }
             connections.prepare(used);
             doubtful |= cache.group.settings.strict() && !source.isDefaultSchema(used);
-            if (isEnlisted) {
-                enlisted.add(used);
-            }
+
             if (isEnlisted || !isInTransaction()) {
                 unasked.add(used);
             }
@@ -84,7 +90,7 @@ final class PendingLoad {
     }
 
     /** Records a connection that the load takes beside that of its transaction. */
-    void takesAnother(Connection other) {
+    void addUncheckedConnection(Connection other) {
         unasked.add(other);
     }
 
@@ -247,7 +253,7 @@ final class PendingLoad {
 
     private void end(@Nullable Object value, boolean synchronizedLoad, boolean keeps) {
         try (lookup) {
-            if (keeps) {
+            if (keeps && lookup.mayFill()) {
                 lookup.fill(value, cache.expiryOf(key, value, synchronizedLoad));
             }
         }

@@ -33,6 +33,16 @@ interface ValueSource extends AutoCloseable {
     /** Whether the next load on this thread can see exactly what is committed now. Sends no query. */
     boolean showsNewest();
 
+    /** As {@link #showsNewest}, for a transaction that seems to have run no statement yet. This connects a lazy connection. */
+    default boolean isInIdleTransaction() {
+        return false;
+    }
+
+    /** See {@link PrimaryCheck#markIfIdle}. */
+    default boolean markIfIdle(PrimaryCheck check) {
+        return false;
+    }
+
     /**
      * Whether the value that this thread has just loaded may be cached. False in doubt.
      *

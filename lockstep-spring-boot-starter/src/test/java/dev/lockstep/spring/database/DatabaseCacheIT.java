@@ -157,15 +157,13 @@ class DatabaseCacheIT {
 
     @Test
     void everyKindOfMethodFillsTheCache() throws Exception {
-        List<Callable<Integer>> kinds = new ArrayList<>(List.of(
+        List<Callable<Integer>> kinds = List.of(
                 () -> prices.of(id),
+                () -> transaction().execute(status -> prices.of(id)),
                 () -> prices.ofInTransaction(id),
                 () -> prices.ofOnce(id),
                 () -> prices.later(id).get(10, TimeUnit.SECONDS),
-                () -> prices.laterOnce(id).get(10, TimeUnit.SECONDS)));
-        if (!Shop.ON_MYSQL) { // where nobody can tell whether a transaction has written
-            kinds.add(() -> transaction().execute(status -> prices.of(id)));
-        }
+                () -> prices.laterOnce(id).get(10, TimeUnit.SECONDS));
         for (int kind = 0; kind < kinds.size(); kind++) {
             prices.change(id, 1000 + kind);
             loads = prices.loads();

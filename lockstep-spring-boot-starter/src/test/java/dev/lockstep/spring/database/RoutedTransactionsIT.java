@@ -1,19 +1,26 @@
 package dev.lockstep.spring.database;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
 import com.alibaba.druid.pool.DruidDataSource;
 import com.baomidou.dynamic.datasource.DynamicRoutingDataSource;
 import com.baomidou.dynamic.datasource.toolkit.DynamicDataSourceContextHolder;
+import com.baomidou.dynamic.datasource.tx.ConnectionFactory;
 import com.baomidou.dynamic.datasource.tx.LocalTxUtil;
+import com.baomidou.dynamic.datasource.tx.TransactionContext;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.internal.log.LogLines;
+import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.readthrough.TestDatabase;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.concurrent.Callable;
+import java.util.function.Supplier;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -30,6 +37,7 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Primary;
+import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
 import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
@@ -97,6 +105,8 @@ class RoutedTransactionsIT {
                 "lockstep.database.create-tables=true",
                 "lockstep.cache.prices.database=never-older",
                 "lockstep.cache.soon.database=soon-equal",
+                "lockstep.cache.near.database=never-older",
+                "lockstep.near-cache.near.entries=100",
                 "lockstep.cache.checked.database=never-older",
                 "lockstep.cache.checked.strict=true");
         prices = shop.getBean(Shop.Prices.class);
@@ -177,6 +187,53 @@ class RoutedTransactionsIT {
                     .isEqualTo(1);
         });
         assertThat(prices.of(5)).isEqualTo(50);
+    }
+
+    @Test
+    void aLoadThatBeginsItsTransactionIsCachedUnlessItWrites() throws Exception {
+        inRouterTransaction(true, () -> prices.of(20));
+        shop.getBean(TransactionTemplate.class).execute(status -> prices.of(21));
+        assertThat(cache.get(20, Integer.class)).isEqualTo(200);
+        assertThat(cache.get(21, Integer.class)).isEqualTo(210);
+
+        Callable<Integer> writingLoad = () -> {
+            update(22);
+            return prices.loadDirectly(22);
+        };
+        inRouterTransaction(false, () -> cache.get(22, writingLoad));
+        shop.getBean(TransactionTemplate.class).executeWithoutResult(status -> {
+            cache.get(22, writingLoad);
+            status.setRollbackOnly();
+        });
+        assertThat(prices.of(22)).isEqualTo(220);
+    }
+
+    @Test
+    void theSnapshotOfAFailedStatementCountsAsOld() {
+        assumeThat(Shop.ON_MYSQL).as("a transaction that survives an error").isTrue();
+        shop.getBean(TransactionTemplate.class).executeWithoutResult(status -> {
+            assertThatThrownBy(() -> jdbc.execute("select (select price from product)"))
+                    .isInstanceOf(DataAccessException.class);
+            Shop.elsewhere(() -> prices.put(23, 1));
+            assertThat(prices.of(23)).isEqualTo(230);
+        });
+        assertThat(prices.of(23)).isEqualTo(1);
+    }
+
+    @Test
+    void theCommitWaitsForTheNearCachesInsteadOfEachEviction() throws Exception {
+        Cache near = Shop.cache(shop, "near");
+        Supplier<Integer> read = () -> near.get(24, () -> prices.loadDirectly(24));
+        await().until(() -> read.get() == 240
+                && ((ReadThrough<?, ?>) near.getNativeCache()).stats().nearHits() > 0);
+        inRouterTransaction(true, () -> {
+            update(24);
+            near.evict(24);
+            assertThat(read.get()).isEqualTo(1);
+            var transaction = ConnectionFactory.getConnection(TransactionContext.getXID(), "master");
+            assertThat(DelayedCommit.install(transaction)).hasFieldOrPropertyWithValue("delayNanos", 50_000_000L);
+        });
+        assertThat(Shop.elsewhere(read)).isEqualTo(1);
     }
 
     @Test

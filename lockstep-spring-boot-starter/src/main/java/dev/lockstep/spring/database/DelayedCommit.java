@@ -1,0 +1,70 @@
+package dev.lockstep.spring.database;
+
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Method;
+import java.lang.reflect.Proxy;
+import java.sql.Connection;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.beans.BeanWrapper;
+import org.springframework.beans.BeanWrapperImpl;
+
+/**
+ * Waits for the leases of near caches once, when a transaction of dynamic-datasource commits. It wraps the pool's connection within the
+ * router's, because the router skips its own callbacks for some nested transactions. Belongs to the transaction's thread.
+ */
+final class DelayedCommit implements InvocationHandler {
+
+    private static final String ROUTER_CONNECTION = "com.baomidou.dynamic.datasource.tx.ConnectionProxy";
+    private static final String TARGET = "connection";
+
+    private final Connection target;
+    private long delayNanos;
+
+    private DelayedCommit(Connection target) {
+        this.target = target;
+    }
+
+    /** Returns null if the commit of this connection cannot be intercepted. */
+    static @Nullable DelayedCommit install(Connection transaction) {
+        if (!transaction.getClass().getName().equals(ROUTER_CONNECTION)) {
+            return null;
+        }
+        BeanWrapper properties = new BeanWrapperImpl(transaction);
+        if (!properties.isWritableProperty(TARGET)
+                || !(properties.getPropertyValue(TARGET) instanceof Connection target)) {
+            return null;
+        }
+        if (Proxy.isProxyClass(target.getClass())
+                && Proxy.getInvocationHandler(target) instanceof DelayedCommit installed) {
+            return installed;
+        }
+        DelayedCommit commit = new DelayedCommit(target);
+        properties.setPropertyValue(
+                TARGET,
+                Proxy.newProxyInstance(
+                        DelayedCommit.class.getClassLoader(), new Class<?>[] {Connection.class}, commit));
+        return commit;
+    }
+
+    void delayBy(Duration delay) {
+        delayNanos = Math.max(delayNanos, delay.toNanos());
+    }
+
+    @Override
+    public @Nullable Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
+        if (method.getName().equals("equals")) {
+            return proxy == arguments[0];
+        }
+        if (method.getName().equals("commit") && delayNanos > 0) {
+            // Not interruptible: the router may have committed on another database already.
+            new CompletableFuture<Boolean>()
+                    .completeOnTimeout(true, delayNanos, TimeUnit.NANOSECONDS)
+                    .join();
+        }
+        return AopUtils.invokeJoinpointUsingReflection(target, method, arguments);
+    }
+}
