@@ -5,6 +5,8 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -48,6 +50,21 @@ final class DelayedCommit implements InvocationHandler {
                 Proxy.newProxyInstance(
                         DelayedCommit.class.getClassLoader(), new Class<?>[] {Connection.class}, commit));
         return commit;
+    }
+
+    /** Gives all connections of a transaction the longest delay, since any of them may have the rows, and commit first. */
+    static void propagate(List<Connection> transaction) {
+        if (transaction.size() > 1) {
+            List<DelayedCommit> commits = transaction.stream()
+                    .map(DelayedCommit::install)
+                    .filter(Objects::nonNull)
+                    .toList();
+            long longest = commits.stream()
+                    .mapToLong(commit -> commit.delayNanos)
+                    .max()
+                    .orElse(0);
+            commits.forEach(commit -> commit.delayNanos = longest);
+        }
     }
 
     void delayBy(Duration delay) {

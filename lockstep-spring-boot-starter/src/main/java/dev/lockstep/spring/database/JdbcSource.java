@@ -123,8 +123,18 @@ final class JdbcSource implements ValueSource {
     }
 
     @Override
-    public boolean markIfIdle(PrimaryCheck check) {
-        return TransactionSynchronizationManager.isActualTransactionActive() && testBound(check::markIfIdle);
+    public boolean markIfIdle(PrimaryCheck check, boolean requiresDefaultSchema) {
+        return TransactionSynchronizationManager.isActualTransactionActive()
+                && boundConnections() == 1
+                && testBound(connection ->
+                        (!requiresDefaultSchema || isDefaultSchema(connection)) && check.markIfIdle(connection));
+    }
+
+    /** Of all DataSources. A load may use each of them unseen. */
+    private static long boundConnections() {
+        return TransactionSynchronizationManager.getResourceMap().values().stream()
+                .filter(ConnectionHolder.class::isInstance)
+                .count();
     }
 
     @Override
@@ -194,10 +204,7 @@ final class JdbcSource implements ValueSource {
 
     @Override
     public boolean isInUnrelatedTransaction() {
-        return TransactionSynchronizationManager.isActualTransactionActive()
-                && !isInUse()
-                && TransactionSynchronizationManager.getResourceMap().values().stream()
-                        .anyMatch(ConnectionHolder.class::isInstance);
+        return TransactionSynchronizationManager.isActualTransactionActive() && !isInUse() && boundConnections() > 0;
     }
 
     @Override
@@ -243,7 +250,9 @@ final class JdbcSource implements ValueSource {
             if (enlisted || !mayAsk() || !check.discards(connection)) {
                 boolean watched = CachedCall.isLoading() || check.isBehindProxy();
                 open.add(connection, watched, enlisted);
-                if (!enlisted && isInUse()) {
+                if (enlisted) {
+                    DelayedCommit.propagate(open.enlisted());
+                } else if (isInUse()) {
                     eachLoad(load -> load.addUncheckedConnection(connection));
                 }
                 return watched ? WatchedConnection.of(connection, this, enlisted) : connection;
@@ -330,6 +339,7 @@ final class JdbcSource implements ValueSource {
             changes.beforeCommit(connection);
         } else {
             commit.delayBy(changes.prepareCommit(connection));
+            DelayedCommit.propagate(open.enlisted());
         }
         return true;
     }

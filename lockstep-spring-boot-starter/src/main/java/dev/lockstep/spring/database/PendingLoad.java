@@ -65,7 +65,7 @@ final class PendingLoad {
     /** Checks the caller's transaction before the load. Returns false if the value will certainly not be cached. */
     boolean checkTransaction() {
         boolean usesCallersConnection = older && !apart;
-        if (usesCallersConnection && source.markIfIdle(connections.check)) {
+        if (usesCallersConnection && source.markIfIdle(connections.check, cache.group.settings.strict())) {
             return true;
         }
         return (!usesCallersConnection || source.mayShow(connections.check, true))
@@ -248,7 +248,8 @@ final class PendingLoad {
 
     /** The method has finished on another thread, whose transactions were not watched. */
     void loadedElsewhere(@Nullable Object value) {
-        end(value, false, !doubtful && !source.routesReadsToReplicas() && mayShowUnseen());
+        boolean isRefused = older && !apart && Boolean.FALSE.equals(mayKeep);
+        end(value, false, !doubtful && !isRefused && !source.routesReadsToReplicas() && mayShowUnseen());
     }
 
     private void end(@Nullable Object value, boolean synchronizedLoad, boolean keeps) {

@@ -39,7 +39,7 @@ interface ValueSource extends AutoCloseable {
     }
 
     /** See {@link PrimaryCheck#markIfIdle}. */
-    default boolean markIfIdle(PrimaryCheck check) {
+    default boolean markIfIdle(PrimaryCheck check, boolean requiresDefaultSchema) {
         return false;
     }
 

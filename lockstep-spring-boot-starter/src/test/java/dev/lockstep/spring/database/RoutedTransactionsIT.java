@@ -19,7 +19,7 @@ import dev.lockstep.readthrough.TestDatabase;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
-import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterAll;
@@ -196,13 +196,18 @@ class RoutedTransactionsIT {
         assertThat(cache.get(20, Integer.class)).isEqualTo(200);
         assertThat(cache.get(21, Integer.class)).isEqualTo(210);
 
-        Callable<Integer> writingLoad = () -> {
+        Supplier<Integer> writingLoad = () -> {
             update(22);
             return prices.loadDirectly(22);
         };
-        inRouterTransaction(false, () -> cache.get(22, writingLoad));
+        inRouterTransaction(false, () -> cache.get(22, writingLoad::get));
         shop.getBean(TransactionTemplate.class).executeWithoutResult(status -> {
-            cache.get(22, writingLoad);
+            cache.get(22, writingLoad::get);
+            status.setRollbackOnly();
+        });
+        shop.getBean(TransactionTemplate.class).executeWithoutResult(status -> {
+            cache.retrieve(22, () -> CompletableFuture.completedFuture(writingLoad.get()))
+                    .join();
             status.setRollbackOnly();
         });
         assertThat(prices.of(22)).isEqualTo(220);
@@ -230,8 +235,11 @@ class RoutedTransactionsIT {
             update(24);
             near.evict(24);
             assertThat(read.get()).isEqualTo(1);
-            var transaction = ConnectionFactory.getConnection(TransactionContext.getXID(), "master");
-            assertThat(DelayedCommit.install(transaction)).hasFieldOrPropertyWithValue("delayNanos", 50_000_000L);
+            on("second", () -> update(24));
+            for (String pool : List.of("master", "second")) {
+                assertThat(DelayedCommit.install(ConnectionFactory.getConnection(TransactionContext.getXID(), pool)))
+                        .hasFieldOrPropertyWithValue("delayNanos", 50_000_000L);
+            }
         });
         assertThat(Shop.elsewhere(read)).isEqualTo(1);
     }
@@ -277,6 +285,7 @@ class RoutedTransactionsIT {
         Cache checked = Shop.cache(shop, "checked");
         on("second", () -> {
             checked.get(9, () -> prices.loadDirectly(9));
+            shop.getBean(TransactionTemplate.class).execute(status -> checked.get(9, () -> prices.loadDirectly(9)));
             prices.of(9);
             assertThat(cache.get(9) != null).isEqualTo(Shop.ON_MYSQL);
             assertThat(checked.get(9)).isNull();
