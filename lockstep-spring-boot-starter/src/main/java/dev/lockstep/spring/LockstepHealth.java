@@ -1,6 +1,6 @@
 package dev.lockstep.spring;
 
-import dev.lockstep.spring.internal.HealthDetails;
+import dev.lockstep.spring.internal.EffectiveSettings;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.Shard;
@@ -61,7 +61,7 @@ record LockstepHealth(boolean isUp, Map<String, String> details) {
                         (problem == null ? "answers" : problem) + ", without Lockstep");
             }
         }
-        beans.getBeanProvider(HealthDetails.class).forEach(more -> details.putAll(more.details()));
+        beans.getBeanProvider(EffectiveSettings.class).forEach(more -> details.putAll(more.healthDetails()));
         beans.getBean(ConfigurationReport.class)
                 .entries()
                 .forEach((subject, text) -> details.merge(subject, text, ConfigurationReport::join));

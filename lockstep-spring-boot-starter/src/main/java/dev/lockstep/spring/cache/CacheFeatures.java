@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 import org.springframework.cache.Cache;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 
-/** What the properties give to caches, whoever made their manager, and the state that these caches share. Thread-safe. */
+/** Holds the cache properties, and the near caches and outage state of all managers. Thread-safe. */
 final class CacheFeatures implements AutoCloseable {
 
     static final String NEAR = "lockstep.near-cache";

@@ -2,6 +2,7 @@ package dev.lockstep.spring.cache;
 
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.spring.LockstepProperties;
+import dev.lockstep.spring.internal.AnnotatedNames;
 import dev.lockstep.spring.internal.AutoConfiguredBeans;
 import dev.lockstep.spring.internal.CacheDefinition;
 import dev.lockstep.spring.internal.DatabaseCacheFactory;
@@ -31,6 +32,7 @@ import org.springframework.cache.interceptor.CacheOperation;
 import org.springframework.cache.interceptor.CacheResolver;
 import org.springframework.cache.interceptor.SimpleCacheResolver;
 import org.springframework.data.redis.cache.RedisCacheManager;
+import org.springframework.util.function.SingletonSupplier;
 
 /** Finds every {@link RedisCacheManager}, also within a composite or a resolver, and gives it a {@link CacheExtender}. */
 final class CacheManagerPostProcessor
@@ -39,17 +41,19 @@ final class CacheManagerPostProcessor
     private static final Logger log = LoggerFactory.getLogger(CacheManagerPostProcessor.class);
 
     private final ConfigurableListableBeanFactory beans;
+    private final SingletonSupplier<Map<String, List<CacheOperation>>> operations;
     private final AtomicReference<@Nullable CacheFeatures> features = new AtomicReference<>();
     private final Map<RedisCacheManager, CacheExtender> extenders =
             Collections.synchronizedMap(new IdentityHashMap<>());
 
     /** Why managers were not extended, by their names. */
-    private final Map<String, String> obstacles = new ConcurrentSkipListMap<>();
+    private final Map<String, String> extensionFailures = new ConcurrentSkipListMap<>();
 
     private volatile @Nullable List<CacheExtender> defaultFirst;
 
     CacheManagerPostProcessor(ConfigurableListableBeanFactory beans) {
         this.beans = beans;
+        operations = SingletonSupplier.of(() -> AnnotatedNames.in(beans));
     }
 
     CacheFeatures features() {
@@ -96,7 +100,7 @@ final class CacheManagerPostProcessor
             } catch (IllegalStateException e) {
                 log.warn(
                         "Caches stay as Spring Boot makes them, and fail while Redis is away: {}",
-                        addObstacle(name, e));
+                        addExtensionFailure(name, e));
                 return bean;
             }
         }
@@ -121,13 +125,13 @@ final class CacheManagerPostProcessor
                     return extender;
                 });
             } catch (IllegalStateException e) {
-                addObstacle(managerName, e);
+                addExtensionFailure(managerName, e);
             }
         }
     }
 
-    private String addObstacle(String manager, IllegalStateException cause) {
-        return obstacles.computeIfAbsent(
+    private String addExtensionFailure(String manager, IllegalStateException cause) {
+        return extensionFailures.computeIfAbsent(
                 manager,
                 any -> "Lockstep cannot extend the cache manager " + manager + ", since " + cause.getMessage());
     }
@@ -136,6 +140,11 @@ final class CacheManagerPostProcessor
         return Delegates.find(bean, RedisCacheManager.class, CacheManager.class, CacheResolver.class).stream()
                 .filter(manager -> !AopUtils.isAopProxy(manager))
                 .toList();
+    }
+
+    @Override
+    public Map<String, List<CacheOperation>> operations() {
+        return operations.obtain();
     }
 
     @Override
@@ -183,20 +192,20 @@ final class CacheManagerPostProcessor
     }
 
     /** Why some Redis cache managers were not extended. */
-    Collection<String> obstacles() {
-        return obstacles.values();
+    Collection<String> extensionFailures() {
+        return extensionFailures.values();
     }
 
     @Override
-    public @Nullable String obstacle() {
+    public @Nullable String inactiveReason() {
         if (!features().properties.caching().enabled()) {
             return "lockstep.caching.enabled is false";
         }
         if (!extenders().isEmpty()) {
             return null;
         }
-        if (!obstacles.isEmpty()) {
-            return String.join("; ", obstacles());
+        if (!extensionFailures.isEmpty()) {
+            return String.join("; ", extensionFailures());
         }
         Map<String, CacheManager> managers = beans.getBeansOfType(CacheManager.class);
         if (managers.isEmpty()) {

@@ -3,12 +3,9 @@ package dev.lockstep.spring.cache;
 import dev.lockstep.spring.internal.AnnotatedNames;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.EffectiveSettings;
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.springframework.beans.factory.SmartInitializingSingleton;
-import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
-import org.springframework.cache.interceptor.CacheOperation;
 import org.springframework.core.env.Environment;
 import org.springframework.util.function.SingletonSupplier;
 
@@ -16,15 +13,11 @@ import org.springframework.util.function.SingletonSupplier;
 final class CacheReport implements EffectiveSettings, SmartInitializingSingleton {
 
     private final CacheManagerPostProcessor managers;
-    private final SingletonSupplier<Map<String, List<CacheOperation>>> annotations;
     private final SingletonSupplier<Map<String, String>> ineffectiveAtStart;
 
-    CacheReport(ConfigurableListableBeanFactory beans, Environment environment, CacheManagerPostProcessor managers) {
-
+    CacheReport(Environment environment, CacheManagerPostProcessor managers) {
         this.managers = managers;
-        annotations = SingletonSupplier.of(() -> AnnotatedNames.in(beans));
-        ineffectiveAtStart = SingletonSupplier.of(
-                () -> new CacheVerifier(managers, environment, annotations.obtain()).findIneffective());
+        ineffectiveAtStart = SingletonSupplier.of(() -> new CacheVerifier(managers, environment).findIneffective());
     }
 
     @Override
@@ -33,7 +26,9 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
         for (String pattern : managers.features().databaseNames.patterns()) {
             String property = CacheNames.property(CacheFeatures.DATABASE, pattern);
             // Beside Spring Boot's manager, earlier releases started in this case.
-            if (ineffective.containsKey(property) && managers.obstacle() == null && !managers.isAutoConfigured()) {
+            if (ineffective.containsKey(property)
+                    && managers.inactiveReason() == null
+                    && !managers.isAutoConfigured()) {
                 throw new IllegalStateException(property + " cannot take effect: " + ineffective.get(property));
             }
         }
@@ -53,7 +48,7 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
         });
         if (properties.caching().allManagers()
                 && properties.caching().onFailure() == LockstepCacheProperties.OnFailure.LOAD
-                && managers.obstacle() == null) {
+                && managers.inactiveReason() == null) {
             caches.merge("*", "loads its values while Redis is down", (near, outage) -> near + ", " + outage);
         }
         addCaveats(CacheFeatures.DATABASE, managers.features().databaseNames, caches);
@@ -66,7 +61,7 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
         return features.databaseNames.matchAll(nearPattern, true) != null // which has its own description
                 || features.nearCaches(nearPattern)
                         .anyMatch(values -> values.stats().misses() > 0)
-                || AnnotatedNames.read(annotations.obtain()).stream()
+                || AnnotatedNames.read(managers.operations()).stream()
                         .anyMatch(name -> nearPattern.equals(features.nearNames.match(name, true)));
     }
 
@@ -75,7 +70,7 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
             String caveat = managers.features().caveat(CacheNames.property(group, pattern));
             if (caveat == null
                     && !CacheNames.hasWildcard(pattern)
-                    && managers.obstacle() == null
+                    && managers.inactiveReason() == null
                     && managers.extenderOf(pattern).hasComputedNames) {
                 caveat = "if the manager adds a tenant to this name, use a pattern such as " + pattern + ":*";
             }

@@ -19,8 +19,7 @@ import org.springframework.core.env.Environment;
 import org.springframework.data.redis.cache.RedisCache;
 
 /** Asks each manager for the caches that annotations name, and finds the properties that do not reach them. */
-record CacheVerifier(
-        CacheManagerPostProcessor managers, Environment environment, Map<String, List<CacheOperation>> annotations) {
+record CacheVerifier(CacheManagerPostProcessor managers, Environment environment) {
 
     private record Request(CacheManager manager, String name) {}
 
@@ -30,17 +29,17 @@ record CacheVerifier(
         check(CacheFeatures.DATABASE, managers.features().databaseNames, ineffective);
         check(CacheFeatures.NEAR, managers.features().nearNames, ineffective);
         for (String property : List.of("lockstep.caching.on-failure", "lockstep.caching.timeout")) {
-            String obstacle =
-                    Binder.get(environment).bind(property, String.class).isBound() ? managers.obstacle() : null;
-            if (obstacle != null) {
-                ineffective.put(property, obstacle);
+            String inactiveReason =
+                    Binder.get(environment).bind(property, String.class).isBound() ? managers.inactiveReason() : null;
+            if (inactiveReason != null) {
+                ineffective.put(property, inactiveReason);
             }
         }
         if (managers.features().properties.caching().allManagers()) {
-            String obstacle =
-                    Objects.requireNonNullElseGet(managers.obstacle(), () -> String.join("; ", managers.obstacles()));
-            if (!obstacle.isEmpty()) {
-                ineffective.put(CacheFeatures.ALL_MANAGERS, obstacle);
+            String inactiveReason = Objects.requireNonNullElseGet(
+                    managers.inactiveReason(), () -> String.join("; ", managers.extensionFailures()));
+            if (!inactiveReason.isEmpty()) {
+                ineffective.put(CacheFeatures.ALL_MANAGERS, inactiveReason);
             }
         }
         return ineffective;
@@ -50,9 +49,9 @@ record CacheVerifier(
         boolean isDatabase = group.equals(CacheFeatures.DATABASE);
         for (String pattern : names.patterns()) {
             String property = CacheNames.property(group, pattern);
-            String obstacle = managers.obstacle();
-            if (obstacle != null) {
-                ineffective.put(property, obstacle);
+            String inactiveReason = managers.inactiveReason();
+            if (inactiveReason != null) {
+                ineffective.put(property, inactiveReason);
                 continue;
             }
             Set<Request> requests = requestsOf(names, pattern);
@@ -109,7 +108,7 @@ record CacheVerifier(
 
     private Set<Request> requestsOf(CacheNames names, String pattern) {
         Set<Request> requests = new LinkedHashSet<>();
-        annotations.forEach((name, operations) -> {
+        managers.operations().forEach((name, operations) -> {
             if (pattern.equals(names.match(name, !managers.isAutoConfigured()))) {
                 for (CacheOperation operation : operations) {
                     CacheManager manager = managers.managerOf(operation);
@@ -134,8 +133,8 @@ record CacheVerifier(
                         || (!isDatabase && layer instanceof LockstepCache own && own.hasNearCache()))) {
             return null;
         }
-        return named instanceof RedisCache && !managers.obstacles().isEmpty()
-                ? String.join("; ", managers.obstacles())
+        return named instanceof RedisCache && !managers.extensionFailures().isEmpty()
+                ? String.join("; ", managers.extensionFailures())
                 : "its annotation gets a " + named.getClass().getName() + " from a "
                         + request.manager().getClass().getName()
                         + ". Expected a cache that comes from RedisCacheManager.getCache";

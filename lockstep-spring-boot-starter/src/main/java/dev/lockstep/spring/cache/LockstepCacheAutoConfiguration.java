@@ -24,9 +24,8 @@ public class LockstepCacheAutoConfiguration {
 
     @Bean
     @Lazy(false)
-    static CacheReport lockstepCacheReport(
-            ConfigurableListableBeanFactory beans, Environment environment, CacheManagerPostProcessor managers) {
-        return new CacheReport(beans, environment, managers);
+    static CacheReport lockstepCacheReport(Environment environment, CacheManagerPostProcessor managers) {
+        return new CacheReport(environment, managers);
     }
 
     /** Counters for monitoring, beside those of Spring Boot. */

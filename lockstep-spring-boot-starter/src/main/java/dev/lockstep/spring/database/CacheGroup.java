@@ -73,9 +73,9 @@ final class CacheGroup {
     }
 
     private KeyResolver createRootKeys() {
-        String obstacle = managers.obstacle();
-        if (obstacle != null) {
-            throw new IllegalStateException(mainSetting() + " cannot take effect: " + obstacle);
+        String inactiveReason = managers.inactiveReason();
+        if (inactiveReason != null) {
+            throw new IllegalStateException(mainSetting() + " cannot take effect: " + inactiveReason);
         }
         return new KeyResolver(this, managers.define(rootName()), "", null);
     }

@@ -18,7 +18,7 @@ final class CacheSpecs {
 
     private static final Duration LONGEST_ABSENCE = Duration.ofMinutes(5);
 
-    /** What {@code lockstep.near-cache.NAME} says. */
+    /** Binds {@code lockstep.near-cache.NAME} without defaults, since the default lease depends on the level. */
     record Near(@Nullable Long entries, @Nullable Duration lease) {
 
         private static final long ENTRIES = 10_000;

@@ -12,7 +12,6 @@ import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.DatabaseCacheFactory;
 import dev.lockstep.spring.internal.EffectiveSettings;
 import dev.lockstep.spring.internal.ExtendedManagers;
-import dev.lockstep.spring.internal.HealthDetails;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -39,7 +38,7 @@ import org.springframework.dao.DataAccessResourceFailureException;
 /** The database caches of an application. */
 @Order(0) // a cache's level comes first in its description
 final class DatabaseCaches
-        implements DatabaseCacheFactory, EffectiveSettings, HealthDetails, SmartInitializingSingleton, AutoCloseable {
+        implements DatabaseCacheFactory, EffectiveSettings, SmartInitializingSingleton, AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(DatabaseCaches.class);
 
@@ -125,7 +124,7 @@ final class DatabaseCaches
     }
 
     @Override
-    public Map<String, String> details() {
+    public Map<String, String> healthDetails() {
         Map<String, String> details = new LinkedHashMap<>();
         groups.forEach((pattern, group) -> {
             if (!group.settings.follow().isEmpty()) {
@@ -231,7 +230,7 @@ final class DatabaseCaches
         if (!deletions.isEmpty()) {
             managers.setKeyCommandListener(deletions);
         }
-        Map<String, List<CacheOperation>> operations = AnnotatedNames.in(beans);
+        Map<String, List<CacheOperation>> operations = managers.operations();
         Set<String> annotated = operations.keySet();
         unnamed = patternsWithout(annotated);
         unread = patternsWithout(AnnotatedNames.read(operations));

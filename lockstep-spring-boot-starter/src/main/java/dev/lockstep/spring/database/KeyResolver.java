@@ -16,7 +16,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -24,6 +23,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.cache.Cache;
 import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
+import org.springframework.data.redis.serializer.RedisSerializationContext.SerializationPair;
 
 /**
  * Maps each call of a database cache to a {@link Namespace}, by the prefix and the key serializer of Spring's configuration.
@@ -40,6 +40,11 @@ final class KeyResolver {
 
     private static final Pattern TRAILING_ZERO = Pattern.compile("\\.\\d*0(?!\\d)");
 
+    /** What the first resolver of a group computes at the start. The group's ReadThrough is opened with it. */
+    private record Root(
+            SerializationPair<Object> format, String prefix, String sharedNamespace, String separateNamespace) {}
+
+    private final CacheGroup group;
     private final PlainEntries plain;
     private final @Nullable Cache ordinary;
     private final DeferredEvictions plainEvictions;
@@ -55,20 +60,15 @@ final class KeyResolver {
     private final boolean hasRootFormat;
     private final boolean follows;
     private final boolean followsColumn;
-    private final String startupPrefix;
-    private final String cacheName;
-    private final String separateStartupNamespace;
+    private final Root root;
     private final String defaultNamespace;
 
     /** The parent through which all other prefixes than that of the start are cleared. */
     private final String allPrefixes;
 
-    private final AtomicBoolean serializerLogged;
-    private final AtomicBoolean unfollowedLogged;
-
-    /** @param root the resolver that the group's ReadThrough was opened with; null if this is that one */
-    KeyResolver(CacheGroup group, CacheDefinition definition, String serverVariant, @Nullable KeyResolver root) {
-        String name = group.rootName();
+    /** @param first the group's first resolver; null if this is that one */
+    KeyResolver(CacheGroup group, CacheDefinition definition, String serverVariant, @Nullable KeyResolver first) {
+        this.group = group;
         Named settings = group.settings;
         boolean prepares = settings.database() == Level.PREPARE;
         this.serverVariant = serverVariant;
@@ -78,9 +78,6 @@ final class KeyResolver {
         Cache springs =
                 definition.isTransactionAware() ? new TransactionAwareCacheDecorator(plainEvictions) : plainEvictions;
         ordinary = prepares ? springs : null;
-        hasRootFormat = root == null
-                || root.plain.getCacheConfiguration().getValueSerializationPair()
-                        == definition.configuration().getValueSerializationPair();
         layout = settings.keyLayout();
         isSwitching = ordinary != null || settings.rollout();
         // Applications also read Spring's keys by template, and rely on evictions to remove them.
@@ -88,27 +85,29 @@ final class KeyResolver {
         evictedLayouts = isSwitching || settings.layoutRollout() ? List.of(KeyLayout.values()) : List.of(layout);
         follows = ordinary == null && !settings.follow().isEmpty();
         followsColumn = follows && String.join(",", settings.follow()).matches("(?s).*\\(\\s*[^*\\s].*");
-        unfollowedLogged = root != null ? root.unfollowedLogged : new AtomicBoolean(!followsColumn);
-        serializerLogged = root != null ? root.serializerLogged : new AtomicBoolean();
-        startupPrefix = root != null ? root.startupPrefix : orElse(plain::prefix, name + "::");
-        cacheName = root != null ? root.cacheName : nameOf(startupPrefix, KeyLayout.SHARED);
-        separateStartupNamespace = root != null
-                ? root.separateStartupNamespace
-                : orElse(() -> nameOf(startupPrefix, KeyLayout.SEPARATE), cacheName + SEPARATE_SUFFIX);
+        root = first == null ? createRoot() : first.root;
+        hasRootFormat = root.format() == definition.configuration().getValueSerializationPair();
         defaultNamespace = startupNamespace(layout);
-        allPrefixes = name + ":~all";
-        if (root == null
-                && settings.rollout()
-                && layout == KeyLayout.SHARED
-                && startupPrefix.equals(cacheName() + ":")) {
+        allPrefixes = group.rootName() + ":~all";
+    }
+
+    private Root createRoot() {
+        String prefix = orElse(plain::prefix, group.rootName() + "::");
+        String shared = nameOf(prefix, KeyLayout.SHARED);
+        if (group.settings.rollout() && layout == KeyLayout.SHARED && prefix.equals(shared + ":")) {
             log.warn(
                     "With the prefix {}, the database cache {} has the same Redis keys as Spring's own cache. Pods on prepare replace"
                             + " its entries, and pods without Lockstep or with an earlier release fail on them. Set"
                             + " {}.key-layout=separate once all pods run this release with prepare or rollout=true",
-                    startupPrefix,
+                    prefix,
                     group.pattern,
                     group.property());
         }
+        return new Root(
+                plain.getCacheConfiguration().getValueSerializationPair(),
+                prefix,
+                shared,
+                orElse(() -> nameOf(prefix, KeyLayout.SEPARATE), shared + SEPARATE_SUFFIX));
     }
 
     /** The application's functions may throw on a thread without a tenant. */
@@ -132,7 +131,7 @@ final class KeyResolver {
 
     /** The cache's name in meters and messages. */
     String cacheName() {
-        return cacheName;
+        return root.sharedNamespace();
     }
 
     /** A view of the group's cache that reads and writes values in this cache's format. */
@@ -153,7 +152,7 @@ final class KeyResolver {
     }
 
     private String startupNamespace(KeyLayout in) {
-        return in == KeyLayout.SHARED ? cacheName() : separateStartupNamespace;
+        return in == KeyLayout.SHARED ? root.sharedNamespace() : root.separateNamespace();
     }
 
     /** Leaves Spring's own entries alone. */
@@ -183,9 +182,7 @@ final class KeyResolver {
         }
         boolean converted =
                 followsColumn && !text.equals(key instanceof Enum<?> constant ? constant.name() : key.toString());
-        if ((converted || !name.equals(defaultNamespace))
-                && !unfollowedLogged.get()
-                && !unfollowedLogged.getAndSet(true)) {
+        if (followsColumn && (converted || !name.equals(defaultNamespace)) && group.isFirst("unfollowed keys")) {
             log.info(
                     "The cache {} has keys with a computed prefix or a converter, which the database's log does not name. Their values"
                             + " live at most lockstep.follow.bound",
@@ -265,7 +262,7 @@ final class KeyResolver {
     private boolean matchesOtherPrefixes(String prefix) {
         String pattern = new String(plain.redisKeyOf(prefix + "*"), StandardCharsets.ISO_8859_1);
         return PinnedKeyCache.hasWildcardPrefix(pattern)
-                || (startupPrefix.startsWith(prefix) && !startupPrefix.equals(prefix));
+                || (root.prefix().startsWith(prefix) && !root.prefix().equals(prefix));
     }
 
     private String nameOf(String prefix, KeyLayout in) {
@@ -291,17 +288,14 @@ final class KeyResolver {
     /** Tells apart what Spring stores under different keys, and a database cache under one. */
     private String variantOf(String prefix, Object key, String text) {
         String variant = serialized(prefix + text);
-        if (!variant.isEmpty()
-                && layout == KeyLayout.SHARED
-                && !serializerLogged.get()
-                && !serializerLogged.getAndSet(true)) {
+        if (!variant.isEmpty() && layout == KeyLayout.SHARED && group.isFirst("key serializer")) {
             log.info(
                     "The cache {} has its own key serializer or writer. If that adds a tenant, tenants replace each other's entries, and get"
-                            + " fewer hits. Then move the cache to lockstep.cache.{}.key-layout=separate, by a rollout with layout-rollout=true",
+                            + " fewer hits. Then move the cache to {}.key-layout=separate, by a rollout with layout-rollout=true",
                     plain.getName(),
-                    plain.getName());
+                    group.property());
         }
-        if (!prefix.equals(startupPrefix) && !separatorOf(prefix).equals(separatorOf(startupPrefix))) {
+        if (!prefix.equals(root.prefix()) && !separatorOf(prefix).equals(separatorOf(root.prefix()))) {
             variant += " " + prefix;
         }
         // ReadThrough takes the decimals 1.5 and 1.50 for one key.
@@ -327,16 +321,16 @@ final class KeyResolver {
      */
     private List<String> parentsOf(String prefix) {
         List<String> parents = new ArrayList<>();
-        if (startupPrefix.startsWith(prefix)) {
+        if (root.prefix().startsWith(prefix)) {
             return parents;
         }
-        if (prefix.startsWith(startupPrefix)) {
-            parents.add(nameOf(startupPrefix, layout));
+        if (prefix.startsWith(root.prefix())) {
+            parents.add(nameOf(root.prefix(), layout));
         }
         for (int end = 1; end < prefix.length(); end++) {
             if (isDelimiter(prefix.charAt(end - 1)) && !isDelimiter(prefix.charAt(end))) {
                 String shorter = prefix.substring(0, end);
-                if (shorter.contains(stem) && !startupPrefix.startsWith(shorter)) {
+                if (shorter.contains(stem) && !root.prefix().startsWith(shorter)) {
                     parents.add(nameOf(shorter, layout));
                 }
             }

@@ -13,4 +13,9 @@ public interface EffectiveSettings {
 
     /** The reason for each property that is set and has no effect. */
     Map<String, String> ineffectiveProperties();
+
+    /** Current state, which only health shows. It cannot make that DOWN. */
+    default Map<String, String> healthDetails() {
+        return Map.of();
+    }
 }

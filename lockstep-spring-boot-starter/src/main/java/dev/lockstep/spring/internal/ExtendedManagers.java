@@ -1,6 +1,8 @@
 package dev.lockstep.spring.internal;
 
 import dev.lockstep.client.Lockstep;
+import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.interceptor.CacheOperation;
@@ -8,9 +10,9 @@ import org.springframework.cache.interceptor.CacheOperation;
 /** What database caches need to know of the application's cache managers. */
 public interface ExtendedManagers {
 
-    /** Why Lockstep has extended no manager; null if it has. All but {@link #managerOf} need one. */
+    /** Why Lockstep has extended no manager; null if it has. All but {@link #operations} and {@link #managerOf} need one. */
     @Nullable
-    String obstacle();
+    String inactiveReason();
 
     /** How a cache of this name would be created. Registers none. */
     CacheDefinition define(String name);
@@ -20,6 +22,9 @@ public interface ExtendedManagers {
 
     /** Whether the default manager is Spring Boot's. */
     boolean isAutoConfigured();
+
+    /** The annotated operations by cache name. Call it only after all singletons are created. */
+    Map<String, List<CacheOperation>> operations();
 
     /** The manager that an annotation uses; null if it has a resolver, whose choice is known only in a call. */
     @Nullable

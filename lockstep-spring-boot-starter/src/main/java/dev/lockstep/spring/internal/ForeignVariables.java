@@ -1,7 +1,9 @@
 package dev.lockstep.spring.internal;
 
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -10,7 +12,6 @@ import org.springframework.boot.context.properties.bind.BindContext;
 import org.springframework.boot.context.properties.bind.BindHandler;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
-import org.springframework.boot.context.properties.source.ConfigurationProperty;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySource;
 import org.springframework.core.convert.ConverterNotFoundException;
@@ -26,6 +27,9 @@ public final class ForeignVariables extends AbstractBindHandler {
 
     private static final ConfigurationPropertyName ALL = ConfigurationPropertyName.of("lockstep");
 
+    /** In a properties file, all that follows an unescaped colon becomes the value. */
+    private static final Pattern REST_OF_NAME = Pattern.compile("[^\\[=]*\\.[^=]+=.*");
+
     /** The starter binds its settings several times. */
     private static final Set<ConfigurationPropertyName> WARNED = ConcurrentHashMap.newKeySet();
 
@@ -36,15 +40,21 @@ public final class ForeignVariables extends AbstractBindHandler {
     @Override
     public @Nullable Object onFailure(
             ConfigurationPropertyName name, Bindable<?> target, BindContext context, Exception error) throws Exception {
-        if (error instanceof ConverterNotFoundException && ALL.isAncestorOf(name) && isSplitAtColon(name, context)) {
-            // Without the cause, since Spring Boot would report only that.
-            throw new IllegalArgumentException(
-                    "The name of this property ends at a colon within brackets. In a properties file, write \\: there, as in [role\\:*]");
-        }
+        ConfigurationPropertySource source = sourceOf(name, context);
         // A setting with a wrong value has a converter, and fails in another way.
-        if (!(error instanceof ConverterNotFoundException)
-                || !(ALL.equals(name) || ALL.isAncestorOf(name))
-                || !isVariable(name, context)) {
+        if (source == null
+                || !(error instanceof ConverterNotFoundException)
+                || !(ALL.equals(name) || ALL.isAncestorOf(name))) {
+            return super.onFailure(name, target, context, error);
+        }
+        if (!(source.getUnderlyingSource() instanceof SystemEnvironmentPropertySource)) {
+            Object value = Objects.requireNonNull(source.getConfigurationProperty(name))
+                    .getValue();
+            if (REST_OF_NAME.matcher(value.toString()).matches()) {
+                // Without the cause, since Spring Boot would report only that.
+                throw new IllegalArgumentException(
+                        "The name of this property ends at a colon. In a properties file, put the cache's name in brackets and write \\: there, as in [role\\:*]");
+            }
             return super.onFailure(name, target, context, error);
         }
         if (!ALL.equals(name)) {
@@ -62,23 +72,13 @@ public final class ForeignVariables extends AbstractBindHandler {
         return defaults;
     }
 
-    /** The rest of such a name has become the value. */
-    private static boolean isSplitAtColon(ConfigurationPropertyName name, BindContext context) {
-        for (ConfigurationPropertySource source : context.getSources()) {
-            ConfigurationProperty property = source.getConfigurationProperty(name);
-            if (property != null) {
-                return property.getValue().toString().matches("[^\\[]*]\\..*=.*");
-            }
-        }
-        return false;
-    }
-
-    private static boolean isVariable(ConfigurationPropertyName name, BindContext context) {
+    /** The source that provides a property's value; null if none does. */
+    private static @Nullable ConfigurationPropertySource sourceOf(ConfigurationPropertyName name, BindContext context) {
         for (ConfigurationPropertySource source : context.getSources()) {
             if (source.getConfigurationProperty(name) != null) {
-                return source.getUnderlyingSource() instanceof SystemEnvironmentPropertySource;
+                return source;
             }
         }
-        return false;
+        return null;
     }
 }

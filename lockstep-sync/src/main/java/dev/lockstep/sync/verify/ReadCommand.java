@@ -1,12 +1,10 @@
 package dev.lockstep.sync.verify;
 
+import dev.lockstep.topology.internal.Keyword;
 import io.lettuce.core.codec.ByteArrayCodec;
 import io.lettuce.core.protocol.Command;
 import io.lettuce.core.protocol.CommandArgs;
-import io.lettuce.core.protocol.ProtocolKeyword;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
-import java.util.Locale;
 import java.util.concurrent.CancellationException;
 import org.jspecify.annotations.Nullable;
 
@@ -15,18 +13,6 @@ final class ReadCommand extends Command<byte[], byte[], Void> {
 
     /** The accessor implements {@code name()}, which is abstract in Lettuce 6.3 and 6.4. */
     @SuppressWarnings("deprecation")
-    private record Keyword(String name) implements ProtocolKeyword {
-        @Override
-        public byte[] getBytes() {
-            return name.getBytes(StandardCharsets.US_ASCII);
-        }
-
-        @Override
-        public String toString() {
-            return name;
-        }
-    }
-
     /** What a command with a short reply counts for. */
     private static final long SHORT = 64;
 
@@ -112,7 +98,7 @@ final class ReadCommand extends Command<byte[], byte[], Void> {
 
     /** The command's name in lower case, as ACL rules spell it. */
     String commandName() {
-        return getType().toString().toLowerCase(Locale.ROOT);
+        return getType().toString();
     }
 
     @Override
