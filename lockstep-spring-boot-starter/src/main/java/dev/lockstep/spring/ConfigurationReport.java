@@ -7,7 +7,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -17,6 +16,7 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.event.ContextRefreshedEvent;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.util.StringUtils;
 import org.springframework.util.function.SingletonSupplier;
 
 /** What is in effect, for the log at the start and for health: connection factories, caches, and ignored properties. */
@@ -35,8 +35,7 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
         this.context = context;
         this.beans = context.getBeanFactory();
         // Too slow for each health check.
-        this.unbound = SingletonSupplier.of(
-                () -> unread.find().stream().collect(Collectors.toMap(name -> name, unread::advice)));
+        this.unbound = SingletonSupplier.of(unread::report);
     }
 
     @Override
@@ -47,7 +46,8 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
         Map<String, String> entries = entries();
         StringBuilder block = new StringBuilder("Lockstep configuration:");
         entries.forEach((subject, text) -> block.append(String.format("%n  %s: %s", subject, text)));
-        if (entries.keySet().stream().anyMatch(subject -> subject.startsWith(IGNORED + "lockstep."))
+        if (entries.keySet().stream()
+                        .anyMatch(subject -> StringUtils.startsWithIgnoreCase(subject, IGNORED + "lockstep"))
                 || entries.values().stream().anyMatch(text -> text.startsWith(WITHOUT_LOCKSTEP))) {
             log.warn("{}", block);
         } else if (!entries.isEmpty()) {

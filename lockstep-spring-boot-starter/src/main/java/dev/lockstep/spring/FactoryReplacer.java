@@ -68,14 +68,14 @@ final class FactoryReplacer
         if (bean.getClass() != LettuceConnectionFactory.class) {
             return bean;
         }
-        LockstepConnectionFactory made = over((LettuceConnectionFactory) bean);
+        LockstepConnectionFactory made = over((LettuceConnectionFactory) bean, name);
         synchronized (exchanged) {
             exchanged.put(bean, made);
         }
         return made;
     }
 
-    private LockstepConnectionFactory over(LettuceConnectionFactory plain) {
+    private LockstepConnectionFactory over(LettuceConnectionFactory plain, String name) {
         LockstepProperties own = beans.getBean(LockstepProperties.class);
         ClientProperties client = beans.getBean(ClientProperties.class);
         ObjectProvider<LockstepCustomizer> customizers = beans.getBeanProvider(LockstepCustomizer.class);
@@ -83,6 +83,9 @@ final class FactoryReplacer
         Views views = Views.of(own, plain.getClientConfiguration().getReadFrom(), client.preferReplicas());
         Deployment.Builder where = ListedNodes.addTo(FactoryDeployment.of(plain, own), environment)
                 .holdWhenIsolated(client.holdWhenIsolated());
+        if (name.equals(RedissonConfiguration.BEAN) && !environment.containsProperty("lockstep.timeout")) {
+            where.timeout(RedissonConfiguration.callTimeout(beans, own.timeout()));
+        }
         customizers.orderedStream().forEach(customizer -> customizer.customize(where));
         Deployment deployment = where.build();
         Lockstep.Builder builder = Lockstep.builder(deployment)

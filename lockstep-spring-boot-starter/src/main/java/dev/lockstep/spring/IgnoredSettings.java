@@ -68,8 +68,8 @@ final class IgnoredSettings {
         if (environment.containsProperty(TIMEOUT)) {
             ignored.put(
                     TIMEOUT,
-                    "It does not end calls over Lockstep: lockstep.timeout does, after " + callTimeout(own, client)
-                            + ". " + FAIL_FAST);
+                    "It does not end calls over Lockstep: lockstep.timeout does, after "
+                            + callTimeout(factories.get(0).deployment().timeout(), client) + ". " + FAIL_FAST);
         }
         if (StringUtils.hasText(client.preferReplicas())
                 && factories.stream().noneMatch(LockstepConnectionFactory::readsFromReplicas)) {
@@ -97,8 +97,8 @@ final class IgnoredSettings {
         return ignored;
     }
 
-    private static String callTimeout(LockstepProperties own, ClientProperties client) {
-        return own.timeout().toMillis() + " ms" + (client.waitForFailover() ? ", or as long as a failover needs" : "");
+    private static String callTimeout(Duration timeout, ClientProperties client) {
+        return timeout.toMillis() + " ms" + (client.waitForFailover() ? ", or as long as a failover needs" : "");
     }
 
     /** Warns of one factory's options that would fail fast with Lettuce. */
@@ -107,7 +107,7 @@ final class IgnoredSettings {
             LettuceClientConfiguration client,
             LockstepProperties own,
             ClientProperties properties) {
-        String callTimeout = callTimeout(own, properties);
+        String callTimeout = callTimeout(own.timeout(), properties);
         List<String> options = new ArrayList<>(
                 client.getClientOptions().map(IgnoredSettings::failingFast).orElse(List.of()));
         Duration ofProperty =

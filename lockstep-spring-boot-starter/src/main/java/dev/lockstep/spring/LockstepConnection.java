@@ -25,7 +25,6 @@ import org.springframework.data.redis.connection.RedisZSetCommands;
 import org.springframework.data.redis.connection.Subscription;
 import org.springframework.data.redis.connection.lettuce.LettuceConnection;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionProvider;
-import org.springframework.data.redis.core.ScanOptions;
 
 /** Spring Data's connection over a view, which translates Lockstep's exceptions. */
 final class LockstepConnection extends LettuceConnection {
@@ -236,32 +235,19 @@ final class LockstepConnection extends LettuceConnection {
 
     @Override
     public RedisKeyCommands keyCommands() {
-        RedisKeyCommands commands =
-                everywhere(RedisKeyCommands.class, super.keyCommands(), RedisClusterConnection::keyCommands);
-        KeyCommandListener listener = keyCommandListener;
-        return listener == null
-                ? commands
-                : InterfaceProxy.of(RedisKeyCommands.class, (method, arguments) -> {
-                    try {
-                        return InterfaceProxy.pass(commands, method, arguments);
-                    } finally {
-                        report(listener, method.getName(), arguments == null ? null : arguments[0]);
-                    }
-                });
-    }
-
-    private static void report(KeyCommandListener listener, String command, @Nullable Object argument) {
-        Object operand = argument instanceof ScanOptions options ? options.getBytePattern() : argument;
-        if ((command.equals("del") || command.equals("unlink")) && operand instanceof byte[][] keys) {
-            listener.onDelete(keys);
-        } else if ((command.equals("keys") || command.equals("scan")) && operand instanceof byte[] pattern) {
-            listener.onSearch(pattern);
-        }
+        return observed(RedisKeyCommands.class, super.keyCommands(), RedisClusterConnection::keyCommands);
     }
 
     @Override
     public RedisStringCommands stringCommands() {
-        return everywhere(RedisStringCommands.class, super.stringCommands(), RedisClusterConnection::stringCommands);
+        return observed(RedisStringCommands.class, super.stringCommands(), RedisClusterConnection::stringCommands);
+    }
+
+    private <T> T observed(Class<T> type, T commands, AcrossSlots.Kind<T> kind) {
+        T target = everywhere(type, commands, kind);
+        return keyCommandListener == null
+                ? target
+                : InterfaceProxy.of(type, new ObservedCommands(target, keyCommandListener));
     }
 
     @Override

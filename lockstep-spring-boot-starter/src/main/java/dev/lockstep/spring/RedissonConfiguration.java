@@ -1,7 +1,9 @@
 package dev.lockstep.spring;
 
 import io.lettuce.core.resource.ClientResources;
+import java.time.Duration;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
@@ -35,6 +37,16 @@ class RedissonConfiguration {
     LettuceConnectionFactory primaryConnectionFactory(
             RedisConnectionFactory redisson, ObjectProvider<ClientResources> resources) {
         return new RedissonSettings(redisson).toLettuce(resources.getIfUnique());
+    }
+
+    /** The default of {@code lockstep.timeout} for the added factory. */
+    static Duration callTimeout(ListableBeanFactory beans, Duration forFailover) {
+        return Stream.of(beans.getBeanNamesForType(RedisConnectionFactory.class, true, false))
+                .filter(name -> isRedisson(beans.getType(name, false)))
+                .findFirst()
+                .map(name -> new RedissonSettings(beans.getBean(name, RedisConnectionFactory.class))
+                        .callTimeout(forFailover))
+                .orElse(forFailover);
     }
 
     static boolean isRedisson(@Nullable Class<?> factory) {

@@ -8,6 +8,7 @@ import java.lang.reflect.Method;
 import java.net.URL;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
@@ -39,6 +40,9 @@ final class RedissonSettings {
 
     private static final Pattern ADDRESS = Pattern.compile(
             "(?:redis|valkey)(?<tls>s)?://(?:(?:(?<user>[^:]*):)?(?<password>.*)@)?\\[?(?<host>[^/\\]]+)]?:(?<port>\\d+)(?:[/?].*)?");
+
+    /** The mean of the random delay that replaces the interval in newer releases. */
+    private static final int RETRY_INTERVAL_MILLIS = 1500;
 
     private final Object config;
     private final Object servers;
@@ -99,6 +103,15 @@ final class RedissonSettings {
                         ? ClusterFactory.forCluster(options.build())
                         : options.build());
         return new LettuceConnectionFactory(redis, client.build());
+    }
+
+    /** About as long as Redisson tries a call, but at least {@code forFailover} if another server can take over. */
+    Duration callTimeout(Duration forFailover) {
+        long retries = get("getRetryAttempts", Integer.class).orElse(0).longValue()
+                * get("getRetryInterval", Integer.class).orElse(RETRY_INTERVAL_MILLIS);
+        long own = Math.max(get("getTimeout", Integer.class).orElse(0), retries);
+        boolean isSingle = call(config, "getSingleServerConfig").equals(Optional.of(servers));
+        return Duration.ofMillis(isSingle && own > 0 ? own : Math.max(own, forFailover.toMillis()));
     }
 
     private RedisConfiguration topology(List<NodeAddress> nodes) {

@@ -6,6 +6,7 @@ import static java.util.stream.Collectors.toList;
 
 import dev.lockstep.spring.cache.LockstepCacheProperties;
 import dev.lockstep.spring.database.LockstepDatabaseProperties;
+import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.ForeignVariables;
 import dev.lockstep.topology.internal.Spelling;
 import java.lang.reflect.RecordComponent;
@@ -32,7 +33,9 @@ import org.springframework.boot.context.properties.source.ConfigurationPropertyS
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyState;
 import org.springframework.boot.context.properties.source.UnboundElementsSourceFilter;
+import org.springframework.core.env.EnumerablePropertySource;
 import org.springframework.core.env.Environment;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
 
 /** Finds misspelt {@code lockstep.*} properties, whose promises would otherwise be missing silently. */
 final class UnreadProperties {
@@ -41,6 +44,10 @@ final class UnreadProperties {
 
     private static final Pattern CACHE_SETTING =
             Pattern.compile("(lockstep\\.(cache|near-?cache)(?:\\.[^.]+|\\[.+]))\\.([^.]+)");
+
+    /** Outside of brackets, Spring Boot drops other characters than letters, digits, dashes and underscores. */
+    private static final Pattern UNBRACKETED_NAME = Pattern.compile(
+            "(lockstep\\.(?:cache|near-?[cC]ache))\\.([^\\[]*[^\\w.\\[-][^\\[]*)(\\.[\\w-]+(?:\\[\\d+])?)");
 
     private static final String NO_DATABASE_CACHE =
             "It takes effect only with a database cache, and none is active. Set lockstep.cache.NAME.database,"
@@ -57,6 +64,35 @@ final class UnreadProperties {
     UnreadProperties(ListableBeanFactory beans, Environment environment) {
         this.beans = beans;
         this.environment = environment;
+    }
+
+    /** The advice for each property and environment variable that is not bound as it was typed. */
+    Map<String, String> report() {
+        Map<String, String> report = new TreeMap<>();
+        find().forEach(name -> report.put(name, advice(name)));
+        if (!isAnySet()) {
+            return report;
+        }
+        List<Class<?>> types = boundTypes();
+        Set<String> settings = new TreeSet<>(componentsOf(types).keySet());
+        settings.addAll(CONDITIONAL_GROUPS.keySet());
+        for (ConfigurationPropertySource source : ConfigurationPropertySources.get(environment)) {
+            if (source.getUnderlyingSource() instanceof SystemEnvironmentPropertySource variables) {
+                report.putAll(new UnreadVariables(types, settings, this::advice).find(variables));
+            } else if (source.getUnderlyingSource() instanceof EnumerablePropertySource<?> properties) {
+                Stream.of(properties.getPropertyNames())
+                        .map(UNBRACKETED_NAME::matcher)
+                        .filter(Matcher::matches)
+                        .forEach(name -> report.put(
+                                name.group(),
+                                "Spring Boot drops special characters outside of brackets. Write "
+                                        + CacheNames.property(name.group(1), name.group(2)) + name.group(3)
+                                        + (name.group(2).contains(":")
+                                                ? ", with a backslash only in a properties file"
+                                                : "")));
+            }
+        }
+        return report;
     }
 
     String advice(String unread) {
@@ -77,13 +113,7 @@ final class UnreadProperties {
         String[] parts = unread.split("\\.", -1);
         List<Class<?>> types = boundTypes();
         for (int depth = 1; depth < parts.length && !types.isEmpty(); depth++) {
-            Map<String, List<Class<?>>> known = types.stream()
-                    .filter(Class::isRecord)
-                    .flatMap(type -> Stream.of(type.getRecordComponents()))
-                    .collect(groupingBy(
-                            part -> DataObjectPropertyName.toDashedForm(part.getName()),
-                            TreeMap::new,
-                            mapping(RecordComponent::getType, toList())));
+            Map<String, List<Class<?>>> known = componentsOf(types);
             if (depth == 1 && !known.containsKey(parts[1]) && CONDITIONAL_GROUPS.containsKey(parts[1])) {
                 return CONDITIONAL_GROUPS.get(parts[1]);
             }
@@ -95,6 +125,16 @@ final class UnreadProperties {
             types = known.getOrDefault(parts[depth], List.of());
         }
         return "Check its spelling. The name of a cache with a dot or a colon stands in brackets, as in lockstep.near-cache.[shop.prices].entries";
+    }
+
+    private static Map<String, List<Class<?>>> componentsOf(List<Class<?>> types) {
+        return types.stream()
+                .filter(Class::isRecord)
+                .flatMap(type -> Stream.of(type.getRecordComponents()))
+                .collect(groupingBy(
+                        part -> DataObjectPropertyName.toDashedForm(part.getName()),
+                        TreeMap::new,
+                        mapping(RecordComponent::getType, toList())));
     }
 
     /** The properties that none of the classes with the prefix {@code lockstep} binds. */

@@ -34,6 +34,7 @@ import org.springframework.boot.autoconfigure.data.redis.RedisConnectionDetails;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.MapConfigurationPropertySource;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.core.env.StandardEnvironment;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
 import org.springframework.data.redis.connection.RedisClusterConfiguration;
@@ -182,9 +183,56 @@ class PropertiesTest {
                                     .getBean(LockstepCacheProperties.class)
                                     .nearCache())
                             .containsOnlyKeys("prices");
-                    assertThat(application.getBean(UnreadProperties.class).find())
+                    assertThat(application.getBean(UnreadProperties.class).report())
                             .isEmpty();
                 });
+    }
+
+    @Test
+    void misspeltVariablesAreReported() {
+        withVariables(
+                        "LOCKSTEP_TIMOUT=1s",
+                        "LOCKSTEP_WAIT_FOR_FAILOVR=true",
+                        "LOCKSTEP_DURABILITY_REPLICA=1",
+                        "LOCKSTEP_NEARCACHE_PRICES_SIZE=1",
+                        "LOCKSTEP_CACHE_PRICES_DATABSE=never-older",
+                        "LOCKSTEP_MAX_WAITING_THREADS=5",
+                        "LOCKSTEP_HELD_CALLS=5",
+                        "LOCKSTEP_ENABLED=true",
+                        "LOCKSTEP_TOKEN=secret")
+                .withPropertyValues("lockstep.held.calls=6")
+                .run(application -> assertThat(
+                                application.getBean(UnreadProperties.class).report())
+                        .hasSize(5)
+                        .containsEntry("LOCKSTEP_TIMOUT", "Did you mean LOCKSTEP_TIMEOUT?")
+                        .containsEntry("LOCKSTEP_WAIT_FOR_FAILOVR", "Did you mean LOCKSTEP_WAITFORFAILOVER?")
+                        .containsEntry("LOCKSTEP_DURABILITY_REPLICA", "Did you mean lockstep.durability.replicas?")
+                        .containsKeys("LOCKSTEP_NEARCACHE_PRICES_SIZE", "LOCKSTEP_CACHE_PRICES_DATABSE"));
+    }
+
+    @Test
+    void aCacheNameWithoutBracketsGetsItsSpelling() {
+        withVariables()
+                .withInitializer(context -> TestPropertyValues.of(Map.of(
+                                "lockstep.near-cache.user:info.entries",
+                                "1",
+                                "lockstep.near-cache.[role:*].entries",
+                                "1"))
+                        .applyTo(context))
+                .run(application -> assertThat(application
+                                .getBean(UnreadProperties.class)
+                                .report()
+                                .values())
+                        .singleElement()
+                        .asString()
+                        .contains("Write lockstep.near-cache.[user\\:info].entries"));
+        // Split at the colon, as in a properties file.
+        for (String name : List.of("user:info", "[user:info]")) {
+            withVariables()
+                    .withPropertyValues("lockstep.cache." + name + ".database=never-older")
+                    .run(application ->
+                            assertThat(application).getFailure().hasStackTraceContaining("name in brackets"));
+        }
     }
 
     @Test

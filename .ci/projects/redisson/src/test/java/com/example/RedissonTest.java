@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
 import java.security.cert.CertificateFactory;
+import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -127,6 +128,17 @@ class RedissonTest {
     }
 
     @Test
+    void redissonsTimeoutIsTheDefault() {
+        replaced.run(application -> assertThat(timeout(application)).hasSeconds(6));
+        replaced.withPropertyValues("spring.data.redis.timeout=20s").run(application -> assertThat(timeout(application)).hasSeconds(20));
+        replaced.withPropertyValues("lockstep.timeout=9s").run(application -> assertThat(timeout(application)).hasSeconds(9));
+    }
+
+    private static Duration timeout(ApplicationContext application) {
+        return application.getBean(Lockstep.class).primary().timeout();
+    }
+
+    @Test
     void aClientOfTheApplicationWithReplicas() {
         try (LocalDeployment group = LocalRedis.sentinel().password("data").start()) {
             withClient(config -> config.useSentinelServers().setMasterName("mymaster").addSentinelAddress(addresses(group.sentinels()))
@@ -147,6 +159,7 @@ class RedissonTest {
             withClient(config -> config.useClusterServers().addNodeAddress(addresses(cluster.dataNodes()))).run(application -> {
                 sharesData(application);
                 assertThat(application.getBean(RedisConnectionFactory.class).getClusterConnection().ping()).isEqualTo("PONG");
+                assertThat(timeout(application)).hasSeconds(15);
             });
             withClient(config -> config.useClusterServers().addNodeAddress(addresses(cluster.dataNodes())).setNatMapper(uri -> uri))
                     .run(application -> assertThat(application).getFailure().hasStackTraceContaining("cannot copy Redisson's NatMapper"));

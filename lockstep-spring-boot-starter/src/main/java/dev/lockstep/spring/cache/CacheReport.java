@@ -71,6 +71,7 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
             if (caveat == null
                     && !CacheNames.hasWildcard(pattern)
                     && managers.inactiveReason() == null
+                    && managers.operations().keySet().stream().anyMatch(name -> pattern.equals(names.match(name, true)))
                     && managers.extenderOf(pattern).hasComputedNames) {
                 caveat = "if the manager adds a tenant to this name, use a pattern such as " + pattern + ":*";
             }

@@ -220,8 +220,8 @@ final class KeyResolver {
                 evictsPlain ? plainEviction(prefix, isPattern ? null : key) : null);
     }
 
-    /** For keys whose entries of Spring the application has deleted itself. */
-    Eviction evictionOfDeleted(String prefix, List<Object> keys) {
+    /** For keys whose entries of Spring the application deletes itself; null for all under the prefix. */
+    Eviction evictionOfDeleted(String prefix, @Nullable List<Object> keys) {
         return new Eviction(
                 evictedLayouts.stream()
                         .map(one -> Namespace.of(nameOf(prefix, one)))

@@ -9,10 +9,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.util.PatternMatchUtils;
 
-/** Evicts from a database cache when the application deletes the key that Spring's cache would have, such as {@code prices::17}. */
+/**
+ * Evicts from a database cache when the application deletes the key that Spring's cache would have, such as {@code prices::17}.
+ *
+ * <p>Looking for such keys evicts too: the application finds none, so it would skip the deletion.
+ */
 final class TemplateDeletions implements KeyCommandListener {
 
     private static final Logger log = LoggerFactory.getLogger(TemplateDeletions.class);
@@ -37,8 +43,17 @@ final class TemplateDeletions implements KeyCommandListener {
     }
 
     @Override
-    public void onDelete(byte[][] deleted) {
-        List<String> texts = Stream.of(deleted)
+    public void onDelete(byte[][] keys) {
+        evict(keys, false);
+    }
+
+    @Override
+    public void onExists(byte[][] keys) {
+        evict(keys, true);
+    }
+
+    private void evict(byte[][] redisKeys, boolean isLookup) {
+        List<String> texts = Stream.of(redisKeys)
                 .map(key -> new String(key, StandardCharsets.UTF_8))
                 .toList();
         prefixes.forEach((cache, prefix) -> {
@@ -47,7 +62,7 @@ final class TemplateDeletions implements KeyCommandListener {
                     .<Object>map(text -> text.substring(prefix.length()))
                     .toList();
             if (!keys.isEmpty() && !isCalledByCache()) {
-                cache.change(cache.group.rootKeys().evictionOfDeleted(prefix, keys), keys);
+                evict(cache, prefix, keys, isLookup);
             }
         });
     }
@@ -56,15 +71,30 @@ final class TemplateDeletions implements KeyCommandListener {
     public void onSearch(byte[] pattern) {
         String text = new String(pattern, StandardCharsets.UTF_8);
         prefixes.forEach((cache, prefix) -> {
-            if (text.startsWith(prefix) && !isCalledByCache() && cache.group.isFirst("search")) {
-                log.warn(
-                        "The application searches Redis for keys under {}, but the database cache {} has other keys. If it deletes what it"
-                                + " finds, old values stay. Call Cache.clear() there, or remove {}",
-                        prefix,
-                        cache.getName(),
-                        cache.group.mainSetting());
+            if (searchesUnder(prefix, text) && !isCalledByCache()) {
+                evict(cache, prefix, null, true);
             }
         });
+    }
+
+    /** A pattern without Spring's separator, such as {@code prices*}, finds the database cache's own keys. */
+    private static boolean searchesUnder(String prefix, String pattern) {
+        int separator = pattern.lastIndexOf("::");
+        return pattern.startsWith(prefix)
+                || (separator >= 0 && PatternMatchUtils.simpleMatch(pattern.substring(0, separator + 2), prefix));
+    }
+
+    /** @param keys null for all */
+    private static void evict(DatabaseCache cache, String prefix, @Nullable List<Object> keys, boolean isLookup) {
+        if (isLookup && cache.group.isFirst("lookup")) {
+            log.warn(
+                    "The application looks for Redis keys under {}, but the database cache {} has other keys. In case it means to delete them,"
+                            + " each search clears the cache, and each EXISTS evicts its key. If that is frequent, use the Cache API there, or remove {}",
+                    prefix,
+                    cache.getName(),
+                    cache.group.mainSetting());
+        }
+        cache.change(cache.group.rootKeys().evictionOfDeleted(prefix, keys), keys);
     }
 
     /** An eviction deletes Spring's key too, perhaps on another thread. The application's loader may also run within a cache. */

@@ -11,11 +11,15 @@ import dev.lockstep.local.LocalServer;
 import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.spring.Tenant;
 import dev.lockstep.spring.internal.EffectiveSettings;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -41,6 +45,7 @@ import org.springframework.data.redis.cache.RedisCacheManager;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.data.redis.connection.RedisConnection;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.core.ScanOptions;
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.data.redis.serializer.RedisSerializationContext;
 import org.springframework.data.redis.serializer.RedisSerializer;
@@ -218,6 +223,54 @@ class OwnManagersIT {
                 assertThat(log.lines()).anyMatch(line -> line.contains("keys under prices::"));
             }
         });
+    }
+
+    @Test
+    void otherWaysToDeleteByTemplateLeaveNoValue() {
+        shop(RedisCacheManager::create, NEVER_OLDER).run(shop -> {
+            StringRedisTemplate template = shop.getBean(StringRedisTemplate.class);
+            Cache cache = Shop.cache(shop, "prices");
+            String key = "prices::1";
+            Map<String, Runnable> ways = new LinkedHashMap<>();
+            for (String pattern : List.of("prices::*", "*prices::*", "*::1", "prices*")) {
+                ways.put(pattern, () -> template.delete(template.keys(pattern)));
+            }
+            ways.put(
+                    "scan",
+                    () -> template.scan(
+                                    ScanOptions.scanOptions().match("prices::*").build())
+                            .forEachRemaining(template::delete));
+            ways.put("hasKey", () -> Stream.of(key).filter(template::hasKey).forEach(template::delete));
+            ways.put("expire", () -> template.expire(key, Duration.ZERO));
+            ways.put("expireAt", () -> template.expireAt(key, Instant.EPOCH));
+            ways.put("getAndDelete", () -> template.opsForValue().getAndDelete(key));
+            ways.put("getAndExpire", () -> template.opsForValue().getAndExpire(key, Duration.ofMillis(1)));
+            ways.forEach((name, way) -> {
+                Shop.fill(cache, 1, () -> shop.getBean(Shop.Prices.class).of(1));
+                List.of("*", "names::*").forEach(template::keys);
+                template.hasKey("prices::2");
+                assertThat(cache.get(1)).isNotNull();
+                way.run();
+                assertThat(cache.get(1)).as(name).isNull();
+            });
+        });
+    }
+
+    @Test
+    void aKeyTimeoutDefersAnEvictionInsteadOfWaitingForRedis() {
+        shop(RedisCacheManager::create, NEAR, "lockstep.timeout=1h", "lockstep.key-timeout.[names]=1s")
+                .run(shop -> {
+                    Cache names = Shop.cache(shop, "names");
+                    Shop.fill(names, "k", () -> names.put("k", "v"));
+                    LocalServer primary = redis.primary();
+                    primary.pause();
+                    names.evict("k");
+                    assertThat(names.get("k")).isNull();
+                    primary.resume();
+                    await().ignoreExceptions()
+                            .until(() ->
+                                    !shop.getBean(StringRedisTemplate.class).hasKey("names::k"));
+                });
     }
 
     @Test
