@@ -88,8 +88,8 @@ final class CacheGroup {
                 rootKeys());
     }
 
-    /** Whether a message on this topic is due. It is once for all caches of the group. */
-    boolean isFirst(String topic) {
+    /** True once per topic, for all caches of the group together. */
+    boolean shouldLog(String topic) {
         return !logged.contains(topic) && logged.add(topic);
     }
 }

@@ -107,7 +107,7 @@ final class DatabaseCache implements Cache {
             return found;
         }
         if (keys.get().plain().isWriterOpaque()) {
-            if (group.isFirst("writer")) {
+            if (group.shouldLog("writer")) {
                 log.warn(
                         "A call bypasses the cache {}, since its writer does more than GET a key for this caller",
                         name);
@@ -164,7 +164,7 @@ final class DatabaseCache implements Cache {
     }
 
     private void willNotKeep() {
-        if (group.isFirst("old snapshot")) {
+        if (group.shouldLog("old snapshot")) {
             log.info(
                     "A value of the cache {} is not cached, since it may not be what is committed. It"
                             + " was loaded in a transaction that may have written or have a snapshot, with READ"
@@ -401,7 +401,7 @@ final class DatabaseCache implements Cache {
 
     /** Warns once that readers may have got an older value between the commit and this change. */
     void wasToldLate() {
-        if (level() != LockstepDatabaseProperties.Level.SOON_EQUAL && group.isFirst("late eviction")) {
+        if (level() != LockstepDatabaseProperties.Level.SOON_EQUAL && group.shouldLog("late eviction")) {
             log.warn(
                     "The cache {} was changed outside of a transaction of its database, so it evicts only after the commit. If the"
                             + " process dies in between, the old value stays until it expires. If the rows are in another DataSource, set {}.data-source",

@@ -182,7 +182,7 @@ final class KeyResolver {
         }
         boolean converted =
                 followsColumn && !text.equals(key instanceof Enum<?> constant ? constant.name() : key.toString());
-        if (followsColumn && (converted || !name.equals(defaultNamespace)) && group.isFirst("unfollowed keys")) {
+        if (followsColumn && (converted || !name.equals(defaultNamespace)) && group.shouldLog("unfollowed keys")) {
             log.info(
                     "The cache {} has keys with a computed prefix or a converter, which the database's log does not name. Their values"
                             + " live at most lockstep.follow.bound",
@@ -288,7 +288,7 @@ final class KeyResolver {
     /** Tells apart what Spring stores under different keys, and a database cache under one. */
     private String variantOf(String prefix, Object key, String text) {
         String variant = serialized(prefix + text);
-        if (!variant.isEmpty() && layout == KeyLayout.SHARED && group.isFirst("key serializer")) {
+        if (!variant.isEmpty() && layout == KeyLayout.SHARED && group.shouldLog("key serializer")) {
             log.info(
                     "The cache {} has its own key serializer or writer. If that adds a tenant, tenants replace each other's entries, and get"
                             + " fewer hits. Then move the cache to {}.key-layout=separate, by a rollout with layout-rollout=true",

@@ -15,7 +15,7 @@ record ManualPut(DatabaseCache cache, KeyResolver keys) {
     /** Returns false if the put has to count as a change. */
     boolean tryFill(Object key, @Nullable Object value) {
         if (!cache.group.fillsOnPut()) {
-            if (cache.group.isFirst("put")) {
+            if (cache.group.shouldLog("put")) {
                 log.warn(
                         "Cache.put on the cache {} evicts the key instead of storing the value. If your code puts what it has loaded"
                                 + " after a miss, set {}.fill-on-put=true",
@@ -36,7 +36,7 @@ record ManualPut(DatabaseCache cache, KeyResolver keys) {
         PendingLoad load = ManualLoad.take(cache, resolved);
         try {
             if (load == null || inTransaction || cache.source().isHeld() || !load.mayFillOnPut()) {
-                if (cache.group.isFirst("put")) {
+                if (cache.group.shouldLog("put")) {
                     log.info(
                             "A Cache.put on the cache {} evicts its key. It stores a value only outside of a transaction, after its thread has"
                                     + " missed the key and queried the cache's database. For values from another service, set {}.fill-on-put=any-load",

@@ -105,7 +105,7 @@ final class PendingLoad {
         usesUnwatched();
         if (cache.isNeverOlder()) {
             doubtful = true;
-            if (cache.group.isFirst("other database")) {
+            if (cache.group.shouldLog("other database")) {
                 log.warn(
                         "A value of the cache {} is not cached, since its load used another database than the cache's."
                                 + " If its rows are there, name that DataSource in {}.data-source",
@@ -235,7 +235,7 @@ final class PendingLoad {
 
     private boolean mayShowUnseen() {
         boolean strict = cache.group.settings.strict();
-        if ((strict || source.canBeAsked()) && cache.group.isFirst("unseen load")) {
+        if ((strict || source.canBeAsked()) && cache.group.shouldLog("unseen load")) {
             log.warn(
                     "Lockstep saw no query in a load of the cache {}, so it cannot tell whether the value is current. {} {}.strict=true."
                             + " To have a load checked, query on the calling thread, by JdbcTemplate, JPA, MyBatis or in a @Transactional method",

@@ -86,7 +86,7 @@ final class TemplateDeletions implements KeyCommandListener {
 
     /** @param keys null for all */
     private static void evict(DatabaseCache cache, String prefix, @Nullable List<Object> keys, boolean isLookup) {
-        if (isLookup && cache.group.isFirst("lookup")) {
+        if (isLookup && cache.group.shouldLog("lookup")) {
             log.warn(
                     "The application looks for Redis keys under {}, but the database cache {} has other keys. In case it means to delete them,"
                             + " each search clears the cache, and each EXISTS evicts its key. If that is frequent, use the Cache API there, or remove {}",
