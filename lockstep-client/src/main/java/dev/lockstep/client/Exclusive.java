@@ -44,7 +44,7 @@ public final class Exclusive<K, V> implements AutoCloseable {
         return facade;
     }
 
-    /** Closes the connection, and discards a transaction that was not executed. */
+    /** Discards a transaction that was not executed. The socket is kept for reuse unless a command has changed its state. */
     @Override
     public void close() {
         facade.close();

@@ -7,6 +7,7 @@ import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.codec.ByteArrayCodec;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.springframework.data.redis.RedisSystemException;
@@ -19,6 +20,8 @@ final class ConnectionSelector {
     /* Spring Data decides between two connections by itself, a shared and a dedicated one, and takes the shared one for reads
      * after WATCH. There a replica might answer with a value from before the WATCH, and EXEC would overwrite a later one. */
 
+    private static final Set<String> COMMAND_METHODS = Set.of("async", "sync", "reactive", "dispatch");
+
     private final Connections connections;
     private final boolean mustShare;
     private final StatefulRedisConnection<byte[], byte[]> shared = facing(false);
@@ -26,6 +29,12 @@ final class ConnectionSelector {
     private @Nullable Exclusive<byte[], byte[]> own;
     private boolean transaction;
     private boolean selected;
+
+    /** Whether the pipeline has calls on the shared or on its own connection, which a call on the other must not overtake. */
+    private boolean sharedHasCalls;
+
+    private boolean ownHasCalls;
+    private boolean exposed;
     private volatile boolean closed;
     private volatile @Nullable StatefulRedisConnection<byte[], byte[]> waiting;
     private @Nullable StatefulRedisConnection<byte[], byte[]> pipeline;
@@ -52,9 +61,15 @@ final class ConnectionSelector {
 
     void closePipeline() {
         pipeline = null;
+        sharedHasCalls = false;
         if (!usesOwn()) {
             closeOwn();
         }
+    }
+
+    /** The application holds the native commands, and may call them unseen. */
+    void markExposed() {
+        exposed = true;
     }
 
     boolean maySelect() {
@@ -78,8 +93,12 @@ final class ConnectionSelector {
     }
 
     private Exclusive<byte[], byte[]> own(byte @Nullable [] key) {
-        if (pipeline != null && !usesOwn()) {
+        if (pipeline != null && !usesOwn() && (sharedHasCalls || exposed)) {
             awaitEarlierCalls(pipeline, key);
+            sharedHasCalls = key != null; // other shards may still have some
+        }
+        if (own != null && !usesOwn() && !own.connection().isOpen()) {
+            closeOwn();
         }
         if (own == null) {
             own = connections.exclusive(key);
@@ -113,10 +132,22 @@ final class ConnectionSelector {
         }
         if (pipeline == null) {
             closeOwn();
+        } else {
+            ownHasCalls = true;
+            if (exposed) {
+                beforeSharedCall();
+            }
+        }
+    }
+
+    private void beforeSharedCall() {
+        sharedHasCalls = pipeline != null;
+        if (!ownHasCalls || own == null) {
             return;
         }
+        ownHasCalls = false;
         try {
-            awaitEarlierCalls(own.connection(), null); // or the rest of the pipeline would overtake them
+            awaitEarlierCalls(own.connection(), null);
         } catch (RedisException lost) {
             closeOwn(); // each call reports its outcome when the pipeline is closed
         }
@@ -142,6 +173,7 @@ final class ConnectionSelector {
     private void closeOwn() {
         Exclusive<byte[], byte[]> used = own;
         own = null;
+        ownHasCalls = false;
         if (used != null) {
             used.close();
         }
@@ -158,6 +190,9 @@ final class ConnectionSelector {
     private @Nullable Object call(Object proxy, Method method, Object @Nullable [] arguments, boolean mayWait)
             throws Throwable {
         Exclusive<byte[], byte[]> mine = usesOwn() ? own : null;
+        if (mine == null && COMMAND_METHODS.contains(method.getName())) {
+            beforeSharedCall();
+        }
         switch (method.getName()) {
             case "async" -> {
                 return mine != null ? mine.async() : chosen(mayWait).async();

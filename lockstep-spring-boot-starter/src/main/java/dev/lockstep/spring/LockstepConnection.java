@@ -2,6 +2,7 @@ package dev.lockstep.spring;
 
 import dev.lockstep.spring.internal.KeyCommandListener;
 import io.lettuce.core.api.StatefulConnection;
+import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -71,6 +72,12 @@ final class LockstepConnection extends LettuceConnection {
     @Override
     protected StatefulConnection<byte[], byte[]> doGetAsyncDedicatedConnection() {
         return selector.dedicated();
+    }
+
+    @Override
+    public RedisClusterAsyncCommands<byte[], byte[]> getNativeConnection() {
+        selector.markExposed();
+        return super.getNativeConnection();
     }
 
     @Override

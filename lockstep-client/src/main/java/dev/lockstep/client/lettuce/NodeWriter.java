@@ -14,7 +14,6 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
-import io.netty.channel.ChannelPromise;
 import io.netty.channel.EventLoop;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
@@ -47,6 +46,7 @@ final class NodeWriter implements RedisChannelWriter {
 
     // Confined to the event loop.
     private boolean inTransaction;
+    private boolean writeFailed;
     private @Nullable RedisCommand<?, ?, ?> waitingAuth;
 
     NodeWriter(DefaultEndpoint endpoint) {
@@ -65,19 +65,26 @@ final class NodeWriter implements RedisChannelWriter {
             channel.eventLoop().execute(() -> authenticate(command));
             return command;
         }
+        trackTransaction(type);
+        RedisCommand<K, V, T> written = endpoint.write(command);
+        sendWaitingAuth();
+        return written;
+    }
+
+    private void trackTransaction(ProtocolKeyword type) {
         if (type == CommandType.MULTI) {
             inTransaction = true;
-        }
-        RedisCommand<K, V, T> written = endpoint.write(command);
-        if (inTransaction && (type == CommandType.EXEC || type == CommandType.DISCARD)) {
+        } else if (type == CommandType.EXEC || type == CommandType.DISCARD) {
             inTransaction = false;
-            RedisCommand<?, ?, ?> auth = waitingAuth;
-            waitingAuth = null;
-            if (auth != null) {
-                endpoint.write(auth);
-            }
         }
-        return written;
+    }
+
+    private void sendWaitingAuth() {
+        RedisCommand<?, ?, ?> auth = waitingAuth;
+        if (auth != null && !inTransaction) {
+            waitingAuth = null;
+            endpoint.write(auth);
+        }
     }
 
     private void authenticate(RedisCommand<?, ?, ?> auth) {
@@ -101,7 +108,7 @@ final class NodeWriter implements RedisChannelWriter {
      */
     void writeTogether(List<? extends RedisCommand<?, ?, ?>> commands, int length, Runnable onFailure) {
         Channel channel = channel();
-        if (channel == null) {
+        if (channel == null || writeFailed) {
             onFailure.run();
             return;
         }
@@ -111,9 +118,14 @@ final class NodeWriter implements RedisChannelWriter {
                         : writePastLettuce(channel, commands, length);
         writing.addListener(written -> {
             if (!written.isSuccess()) {
+                writeFailed = true; // a later EXEC would run a part of its transaction
                 onFailure.run();
             }
         });
+        for (int i = 0; i < commands.size(); i++) {
+            trackTransaction(commands.get(i).getType());
+        }
+        sendWaitingAuth();
     }
 
     /**
@@ -136,14 +148,9 @@ final class NodeWriter implements RedisChannelWriter {
         for (int i = 0; i < commands.size(); i++) {
             commands.get(i).encode(message);
         }
-        ChannelPromise written = channel.newPromise();
-        // Add the commands only after the write, as Lettuce does. Otherwise they would get ahead of an earlier AUTH.
-        written.addListener(sent -> {
-            if (sent.isSuccess()) {
-                handler.getStack().addAll(commands);
-            }
-        });
-        return encoder.write(message, written);
+        // At once, as Lettuce does. An AUTH must not get ahead of commands that still wait for the socket.
+        handler.getStack().addAll(commands);
+        return encoder.write(message);
     }
 
     void flush() {

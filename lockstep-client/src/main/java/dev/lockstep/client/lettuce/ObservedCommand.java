@@ -4,6 +4,7 @@ import io.lettuce.core.output.CommandOutput;
 import io.lettuce.core.output.MultiOutput;
 import io.lettuce.core.protocol.CommandWrapper;
 import io.lettuce.core.protocol.RedisCommand;
+import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.function.Consumer;
@@ -22,6 +23,11 @@ public final class ObservedCommand<K, V, T> extends CommandWrapper<K, V, T> {
 
         /** The command did not reach the socket, or the socket is lost. */
         void failed(Throwable why);
+
+        /** A sender that has encoded the command already may write those bytes. */
+        default void encode(RedisCommand<?, ?, ?> command, ByteBuf buffer) {
+            command.encode(buffer);
+        }
     }
 
     private final Sender sender;
@@ -60,6 +66,17 @@ public final class ObservedCommand<K, V, T> extends CommandWrapper<K, V, T> {
     @SuppressWarnings("unchecked")
     public CommandOutput<K, V, T> getOutput() {
         return (CommandOutput<K, V, T>) (CommandOutput<?, ?, ?>) reply;
+    }
+
+    @Override
+    public void encode(ByteBuf buffer) {
+        sender.encode(command, buffer);
+    }
+
+    /** Lettuce would skip a command that its caller has cancelled, and so leave a gap in a transaction. */
+    @Override
+    public boolean isDone() {
+        return false;
     }
 
     @Override

@@ -35,8 +35,6 @@ public final class NodeLink implements Call.Carrier {
      * write into such a socket has an unknown outcome. */
     private static final long QUIET = TimeUnit.SECONDS.toNanos(1);
 
-    private static final int MESSAGE_BYTES = 64 << 10;
-
     /** Decides what a link sends along with the calls, and what becomes of the replies. Runs on the link's event loop. */
     public interface Traffic {
         /** Adds the client's own commands to a batch that the link is about to write. */
@@ -247,22 +245,12 @@ public final class NodeLink implements Call.Carrier {
         }
     }
 
-    /** Writes all attempts with one flush. Each message takes one buffer, so none may grow large. */
     private void write(List<Attempt> sending) {
-        int from = 0;
-        int bytes = 0;
-        for (int i = 0; i < sending.size(); i++) {
-            bytes += sending.get(i).length();
-            if (bytes > MESSAGE_BYTES) {
-                connection.writeTogether(sending.subList(from, i + 1), bytes);
-                from = i + 1;
-                bytes = 0;
-            }
+        WriteBatch batch = new WriteBatch(connection);
+        for (Attempt attempt : sending) {
+            batch.add(attempt, attempt.length());
         }
-        if (from < sending.size()) {
-            connection.writeTogether(sending.subList(from, sending.size()), bytes);
-        }
-        connection.flush();
+        batch.flush();
     }
 
     /** @param wanted false if the attempt was abandoned before its reply came */

@@ -1,32 +1,29 @@
 package dev.lockstep.client.internal.path;
 
-import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.client.NotSentException;
 import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.RefusedException;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.Policy;
+import dev.lockstep.client.internal.command.CommandNames;
 import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.OwnCommand;
 import dev.lockstep.client.internal.command.Redirect;
 import dev.lockstep.client.internal.command.Request;
 import dev.lockstep.client.internal.history.Mark;
-import dev.lockstep.client.internal.link.LinkIdentity;
-import dev.lockstep.client.internal.link.LinkOpener;
+import dev.lockstep.client.internal.route.ExclusiveLink;
 import dev.lockstep.client.internal.route.ShardRoute;
-import dev.lockstep.client.internal.runtime.Backoff;
-import dev.lockstep.client.internal.runtime.Connection;
-import dev.lockstep.client.internal.runtime.Durations;
 import dev.lockstep.client.lettuce.Dispatcher;
 import dev.lockstep.client.lettuce.ObservedCommand;
 import dev.lockstep.client.lettuce.Recording;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.ErrorReplies;
 import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.protocol.CommandType;
+import io.lettuce.core.protocol.CommandWrapper;
 import io.lettuce.core.protocol.ProtocolKeyword;
 import io.lettuce.core.protocol.RedisCommand;
+import io.netty.buffer.ByteBuf;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.time.Duration;
@@ -39,16 +36,14 @@ import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** The path of the calls on an exclusive connection. Each goes straight to the socket, has a deadline, and is never repeated. */
-public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConnection {
+/** The path of the calls on an exclusive connection. Each has a deadline, and is never repeated. */
+public final class ExclusivePath implements Dispatcher {
 
     /* A transaction must run whole or not at all. The server ensures that for the commands that it refuses itself. But it cannot know
      * of a command that the client refused, that ended before it was sent, or that could not be written. So the event loop sends EXEC
@@ -71,138 +66,87 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
         }
     }
 
-    /**
-     * A call and the transaction that it belongs to.
-     *
-     * @param transaction null outside a transaction. The EXEC counts as outside, since its reply is the outcome
-     * @param executes the transaction that an EXEC executes; null for all other commands
-     * @param classified completes when it is known which of the executed commands only read
-     */
-    private record Entry(
-            Call call,
-            @Nullable Transaction transaction,
-            @Nullable Transaction executes,
-            CompletableFuture<Boolean> classified) {}
+    /** A call and the transaction that it belongs to. */
+    private final class Entry implements ExclusiveWriter.Outgoing {
 
-    private static final long POLL = TimeUnit.MILLISECONDS.toNanos(2);
+        final Call call;
 
-    private static final Backoff MISSES = new Backoff(1, 100, TimeUnit.MILLISECONDS);
-    private static final Backoff FAILURES = new Backoff(2, 500, TimeUnit.MILLISECONDS);
+        /** Null outside a transaction. The EXEC counts as outside, since its reply is the outcome. */
+        final @Nullable Transaction transaction;
+
+        /** The transaction that an EXEC executes; null for all other commands. */
+        final @Nullable Transaction executes;
+
+        /** Completes when it is known which of the executed commands only read; null if all of them are listed. */
+        @Nullable
+        CompletableFuture<?> classified;
+
+        Entry(Call call, @Nullable Transaction transaction, @Nullable Transaction executes) {
+            this.call = call;
+            this.transaction = transaction;
+            this.executes = executes;
+        }
+
+        @Override
+        public Call call() {
+            return call;
+        }
+
+        @Override
+        public RedisCommand<?, ?, ?> attempt(ExclusiveLink link) {
+            return observed(call.command, this, link);
+        }
+
+        @Override
+        public void send(ExclusiveLink link, Consumer<RedisCommand<?, ?, ?>> batch) {
+            Throwable gap = executes == null ? null : executes.gap;
+            if (executes != null && gap != null) {
+                batch.accept(OwnCommand.text(CommandType.DISCARD));
+                failDiscarded(this, executes, gap);
+            } else if (call.send(link.address())) {
+                batch.accept(attempt(link));
+                if (link.hasHistory() && transaction == null) {
+                    classify(this, batch);
+                }
+            } else if (transaction != null) {
+                transaction.lacks(new NotSentException(call.name() + " had ended before it was sent"));
+            }
+        }
+    }
 
     private final ClientCore core;
-    private final NodeAddress address;
-    private final LinkIdentity identity;
-    private final boolean hasHistory;
-    private final Connection connection;
-    private final ShardRoute shard;
+    private final ExclusiveWriter writer;
     private final int slot;
     private volatile Policy policy;
-
     private final Queue<Entry> pending = new ConcurrentLinkedQueue<>();
     private final AtomicBoolean closing = new AtomicBoolean();
-    private @Nullable Transaction begun; // confined to the thread that uses the connection
-    private volatile boolean dead;
     private volatile String closed = " is closed";
 
-    // Confined to the event loop.
+    /** Counts missing replies, since a call may end without one. */
+    private final AtomicInteger unanswered = new AtomicInteger();
+
+    private volatile boolean reusable = true;
+    private volatile boolean watching;
+    private volatile @Nullable Transaction begun;
+
+    /** The command that {@link #refusal} has accepted. Confined to the thread that uses the connection. */
+    private @Nullable Encoded encoded;
+
+    private record Encoded(RedisCommand<?, ?, ?> command, Request request) {}
+
+    /** Confined to the event loop. */
     private final Map<String, CompletableFuture<CommandLookup.Flags>> lookups = new HashMap<>();
-    private boolean usedLately;
-    private boolean inTransaction;
 
-    private ExclusivePath(
-            ClientCore core, LinkOpener.Greeted greeted, String process, ShardRoute shard, int slot, Policy policy) {
+    private ExclusivePath(ClientCore core, ExclusiveConnector.Lease lease, Policy policy) {
         this.core = core;
-        this.address = greeted.landing().address();
-        this.identity = greeted.as(process);
-        this.hasHistory = greeted.landing().standing().info() != null;
-        this.connection = greeted.connection();
-        this.shard = shard;
-        this.slot = slot;
+        this.slot = lease.slot();
         this.policy = policy;
-        shard.exclusives.add(this);
-        onLoop(() -> connection.onLoss(this::lost));
+        this.writer = new ExclusiveWriter(core, lease, this::lost, () -> !closing.get() && isIdle());
     }
 
-    /**
-     * Connects to the primary, and waits for one within the policy's timeout. An interrupt does not end the wait.
-     *
-     * @param slotOfKeys -1 without a Redis Cluster. It is asked at each attempt, since a single server may turn out to be one
-     */
+    /** Waits for a primary within the policy's timeout; see {@link ExclusiveConnector#acquire}. */
     public static ExclusivePath open(ClientCore core, Policy policy, IntSupplier slotOfKeys) {
-        long deadline = core.now() + policy.timeoutNanos();
-        boolean interrupted = false;
-        AtomicReference<@Nullable String> obstacle = new AtomicReference<>();
-        CompletableFuture<?> waiting = core.registerWaitingThread(Math.max(0, slotOfKeys.getAsInt()), null);
-        try {
-            for (int misses = 0, failures = 0; ; ) {
-                interrupted |= Thread.interrupted();
-                int slot = slotOfKeys.getAsInt();
-                ShardRoute shard = core.routes.owner(slot);
-                NodeAddress primary = shard == null ? null : shard.primary.address();
-                LinkOpener.Greeted greeted = shard == null || primary == null
-                        ? null
-                        : connect(shard, primary, deadline - core.now(), obstacle::set);
-                String process = shard == null || greeted == null ? null : shard.primary.admit(greeted.landing());
-                if (shard != null && greeted != null && process != null) {
-                    ExclusivePath path = new ExclusivePath(core, greeted, process, shard, slot, policy);
-                    if (process.equals(shard.primary.process())
-                            && slot == slotOfKeys.getAsInt()) { // from now on it learns of every change
-                        return path;
-                    }
-                    path.close();
-                } else if (shard != null && greeted != null) {
-                    shard.context.opener.leave(greeted);
-                    obstacle.set("new connections did not reach the present primary");
-                    misses++;
-                }
-                if (core.routes.isClosed()) {
-                    throw new NotSentException("No exclusive connection was opened: this Lockstep is closed");
-                }
-                if (core.now() - deadline > 0) {
-                    throw new NoPrimaryException("No exclusive connection was opened within "
-                            + Durations.text(policy.timeoutNanos()) + ": "
-                            + (obstacle.get() != null
-                                    ? obstacle.get()
-                                    : (shard == null ? core.routes.destination(Math.max(0, slot)) : shard).trouble()));
-                }
-                if (waiting.isDone()) {
-                    throw new NoPrimaryException(
-                            "No exclusive connection was opened: there was no primary, and the limit of"
-                                    + " waiting threads was reached (maxWaitingThreads)");
-                }
-                long pause = primary == null
-                        ? POLL
-                        : greeted == null ? FAILURES.nanos(failures++) : MISSES.nanos(misses / 2);
-                core.environment
-                        .scheduler()
-                        .await(new CompletableFuture<>(), Math.min(pause, Math.max(POLL, deadline - core.now())));
-            }
-        } finally {
-            waiting.cancel(false);
-            if (interrupted) {
-                Thread.currentThread().interrupt();
-            }
-        }
-    }
-
-    /** Has a time limit of its own, since Lettuce's limit needs the event loop, which may be blocked or gone. */
-    private static LinkOpener.@Nullable Greeted connect(
-            ShardRoute shard, NodeAddress primary, long withinNanos, Consumer<String> failed) {
-        CompletableFuture<LinkOpener.Greeted> connecting =
-                shard.context.opener.connect(primary).toCompletableFuture();
-        shard.context.scheduler.await(connecting, withinNanos);
-        if (connecting.isDone() && !connecting.isCompletedExceptionally()) {
-            return connecting.join();
-        }
-        connecting.whenComplete((late, failure) -> {
-            if (late != null) {
-                late.connection().drop();
-            } else {
-                failed.accept("the last connection to " + primary + " failed: " + Causes.rootText(failure));
-            }
-        });
-        shard.context.suspect(primary, "no exclusive connection");
-        return null;
+        return new ExclusivePath(core, ExclusiveConnector.acquire(core, slotOfKeys, policy.timeoutNanos()), policy);
     }
 
     @Override
@@ -212,6 +156,7 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
 
     @Override
     public SocketAddress peer() {
+        NodeAddress address = writer.link().address();
         return InetSocketAddress.createUnresolved(address.host(), address.port());
     }
 
@@ -232,7 +177,8 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
         } catch (RefusedException e) {
             return e;
         }
-        if (!hasHistory
+        encoded = new Encoded(CommandWrapper.unwrap(command), request);
+        if (!writer.link().hasHistory()
                 && policy.confirmation().replicas() > 0
                 && CommandTraits.of(command).isWrite()) {
             return Call.notDurable(command.getType().toString(), policy);
@@ -251,9 +197,15 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
 
     @Override
     public void dispatch(RedisCommand<?, ?, ?> command) {
-        Call call = new Call(command, Request.of(command), CommandTraits.of(command), -1, policy, core.now());
+        Encoded last = encoded;
+        encoded = null;
+        Request request =
+                last != null && last.command == CommandWrapper.unwrap(command) ? last.request : Request.of(command);
+        ExclusiveLink link = writer.link();
+        ShardRoute shard = link.shard;
+        Call call = new Call(command, request, CommandTraits.of(command), -1, policy, core.now());
         call.goesTo(shard);
-        if (call.failsIfBlocking(connection)) {
+        if (call.failsIfBlocking(link.connection)) {
             Transaction open = begun;
             if (open != null) {
                 open.lacks(new RefusedException(call.name() + " was called on the thread that would bring its answer"));
@@ -262,10 +214,13 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
         }
         if (shard.primary.isIsolated()) {
             closed = " was closed: " + shard.trouble();
+            reusable = false;
             close();
         }
-        if (dead || closing.get()) {
-            call.fail(new NotSentException(call.name() + " was not sent: this exclusive connection to " + address
+        unanswered.incrementAndGet(); // before the check, so that close() does not release the link under this call
+        if (!isOpen()) {
+            unanswered.decrementAndGet();
+            call.fail(new NotSentException(call.name() + " was not sent: this exclusive connection to " + link.address()
                     + (closing.get() ? closed : " was lost") + ". Open another one with Lockstep.exclusive()"));
             return;
         }
@@ -274,53 +229,62 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
         if (within != null && command.getType() != CommandType.MULTI) {
             within.calls.add(call);
         }
-        Entry entry =
-                new Entry(call, within, command.getType() == CommandType.EXEC ? open : null, new CompletableFuture<>());
-        pending.removeIf(former -> former.call.isDone());
+        trackState(call, open != null);
+        Entry entry = new Entry(call, within, command.getType() == CommandType.EXEC ? open : null);
+        for (Entry oldest = pending.peek(); oldest != null && oldest.call.isDone(); oldest = pending.peek()) {
+            pending.remove(oldest);
+        }
         pending.add(entry);
         if (!call.traits.isRead()) {
-            call.fenceIfUnanswered(() -> shard.primary.fence(identity));
+            call.fenceIfUnanswered(this::fence);
         }
         core.deadlines.add(call);
         closeWhenUnanswered(call);
-        RedisCommand<?, ?, ?> observed = observed(command, entry);
-        onLoop(() -> {
-            usedLately = true;
-            inTransaction = within != null;
-            Transaction executed = entry.executes;
-            Throwable gap = executed == null ? null : executed.gap;
-            if (dead) {
-                fail(entry);
-            } else if (executed != null && gap != null) {
-                discard(entry, executed, gap);
-            } else if (call.send(address)) {
-                connection.write(observed);
-                classify(entry);
-            } else if (within != null) {
-                within.lacks(new NotSentException(call.name() + " had ended before it was sent"));
-            }
-        });
+        writer.add(entry, within != null && command.getType() != CommandType.MULTI);
+    }
+
+    /** Notes what the command leaves behind on the connection. What a shared view allows leaves nothing, but for SCRIPT DEBUG. */
+    private void trackState(Call call, boolean inTransaction) {
+        ProtocolKeyword type = call.command.getType();
+        if (type == CommandType.WATCH) {
+            watching = true;
+        } else if (inTransaction
+                ? type == CommandType.EXEC || type == CommandType.DISCARD
+                : type == CommandType.UNWATCH) {
+            watching = false;
+        } else if (type == CommandType.SCRIPT
+                || (call.traits.refusal() != null
+                        && type != CommandType.MULTI
+                        && !CommandNames.of(type).startsWith("WAIT"))) {
+            reusable = false;
+        }
+    }
+
+    /** Without a missing reply nothing can run late, and the link may have another borrower. */
+    private void fence() {
+        reusable = false;
+        if (unanswered.get() > 0) {
+            ExclusiveLink link = writer.link();
+            link.shard.primary.fence(link.identity);
+        }
     }
 
     /** Looks up unlisted commands on this connection. The lookup follows the call, since a transaction would queue it. */
-    private void classify(Entry entry) {
+    private void classify(Entry entry, Consumer<RedisCommand<?, ?, ?>> batch) {
         List<CompletableFuture<?>> results = new ArrayList<>();
-        if (hasHistory && entry.transaction == null) {
-            for (Call call : entry.executes != null ? entry.executes.calls : List.of(entry.call)) {
-                if (!call.traits.isKnown()) {
-                    results.add(core.commandLookup
-                            .flagsOf(call.command.getType(), lookups, connection::write)
-                            .thenAccept(flags -> flags.applyTo(call)));
-                }
+        for (Call call : entry.executes != null ? entry.executes.calls : List.of(entry.call)) {
+            if (!call.traits.isKnown()) {
+                results.add(core.commandLookup
+                        .flagsOf(call.command.getType(), lookups, batch::accept)
+                        .thenAccept(flags -> flags.applyTo(call)));
             }
         }
-        CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
-                .thenRun(() -> entry.classified.complete(true));
+        if (!results.isEmpty()) {
+            entry.classified = CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new));
+        }
     }
 
-    /** Sends a DISCARD instead of the EXEC, and fails the transaction's calls. */
-    private void discard(Entry exec, Transaction transaction, Throwable gap) {
-        connection.write(OwnCommand.text(CommandType.DISCARD));
+    private void failDiscarded(Entry exec, Transaction transaction, Throwable gap) {
         String why =
                 "The transaction was not executed, and is discarded: a command of it was not sent. " + gap.getMessage();
         NotSentException failure =
@@ -355,6 +319,7 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
                         || failure instanceof OutcomeUnknownException
                         || failure instanceof CancellationException) {
                     closed = " was closed, since " + call.name() + " had ended without a reply";
+                    reusable = false;
                     call.runFence();
                     close();
                 }
@@ -362,31 +327,46 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
         }
     }
 
-    private <K, V, T> RedisCommand<K, V, T> observed(RedisCommand<K, V, T> command, Entry entry) {
+    private <K, V, T> RedisCommand<K, V, T> observed(RedisCommand<K, V, T> command, Entry entry, ExclusiveLink link) {
         return new ObservedCommand<>(command, new ObservedCommand.Sender() {
             @Override
             public void answered(ObservedCommand<?, ?, ?> reply) {
-                if (entry.classified.isDone()) {
-                    ExclusivePath.this.answered(entry, reply);
+                if (writer.isRejected(link)) {
+                    return;
+                }
+                if (entry.classified == null) {
+                    ExclusivePath.this.answered(entry, reply, link);
                 } else {
-                    entry.classified.thenRun(() -> ExclusivePath.this.answered(entry, reply));
+                    entry.classified.thenRun(() -> ExclusivePath.this.answered(entry, reply, link));
                 }
             }
 
             @Override
             public void failed(Throwable why) {
                 Transaction within = entry.transaction;
-                if (within != null) {
+                if (within != null && !writer.isRejected(link)) {
                     within.lacks(why);
                 }
+            }
+
+            @Override
+            public void encode(RedisCommand<?, ?, ?> same, ByteBuf buffer) {
+                entry.call.request.writeTo(buffer);
             }
         });
     }
 
     /** Runs on the event loop before the caller gets the reply, so that the session's later reads see the write. */
-    private void answered(Entry entry, ObservedCommand<?, ?, ?> reply) {
+    private void answered(Entry entry, ObservedCommand<?, ?, ?> reply, ExclusiveLink link) {
         Call call = entry.call;
+        ShardRoute shard = link.shard;
+        NodeAddress address = link.address();
+        boolean hasHistory = link.hasHistory();
         String error = call.meaningOf(reply.reply().replyError());
+        if (error != null) {
+            reusable = false; // a refused MULTI, EXEC or UNWATCH leaves the state unknown
+        }
+        unanswered.decrementAndGet();
         Redirect redirect = shard.context.redirect(error, address);
         if (redirect != null) {
             core.routes.moved(slot, redirect, shard);
@@ -411,7 +391,7 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
             return;
         }
         call.takeFence();
-        Mark mark = shard.primary.nowOn(identity.process());
+        Mark mark = shard.primary.nowOn(link.identity.process());
         List<Call> executed = entry.executes == null ? List.of(call) : List.copyOf(entry.executes.calls);
         if (mark == null) {
             call.floor(shard.history).lose(); // the node that executed the call is no longer the primary
@@ -419,7 +399,7 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
             executed.forEach(each -> call.floor(shard.history).raise(each.buckets, mark));
         }
         if (entry.executes != null && error == null && !reply.reply().isDiscarded()) {
-            journal(entry.executes, reply.reply().elements(), mark);
+            journal(shard, entry.executes, reply.reply().elements(), mark);
             executed.forEach(each -> policy.floors().wrote(each.buckets, mark, shard.history));
         } else if (call.mayHaveWritten(error)) {
             if (!call.foundKeyTaken(reply.reply()::isBare)) {
@@ -438,7 +418,8 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
     }
 
     /** Leaves out the commands that failed without writing, since a repair would delete their keys. */
-    private void journal(Transaction executed, List<Recording.Element> replies, @Nullable Mark mark) {
+    private static void journal(
+            ShardRoute shard, Transaction executed, List<Recording.Element> replies, @Nullable Mark mark) {
         List<Call> calls = List.copyOf(executed.calls);
         for (int i = 0; i < calls.size(); i++) {
             Call call = calls.get(i);
@@ -451,17 +432,13 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
     }
 
     private void lost() {
-        dead = true;
-        shard.exclusives.remove(this);
         for (Entry entry = pending.poll(); entry != null; entry = pending.poll()) {
             fail(entry);
-        }
-        if (!closing.get()) {
-            shard.context.suspect(address, "exclusive connection lost");
         }
     }
 
     private void fail(Entry entry) {
+        NodeAddress address = writer.link().address();
         if (entry.transaction != null && !entry.transaction.mayBeExecuted) {
             entry.call.fail(new NotSentException("The transaction on the exclusive connection to " + address
                     + " was not executed: the connection was lost before EXEC. It is safe to begin it again"));
@@ -470,32 +447,9 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
         }
     }
 
-    private void onLoop(Runnable action) {
-        try {
-            connection.execute(action);
-        } catch (RejectedExecutionException | IllegalStateException closedOrLost) {
-            dead = true;
-            shard.exclusives.remove(this);
-        }
-    }
-
-    /** Closes the connection if another process has become the primary, since its writes would be lost. */
-    @Override
-    public void movedTo(String process) {
-        if (!identity.process().equals(process)) {
-            closed = " was lost";
-            close();
-        }
-    }
-
-    @Override
-    public void keepAlive() {
-        onLoop(() -> {
-            if (isOpen() && !usedLately && !inTransaction && pending.stream().allMatch(entry -> entry.call.isDone())) {
-                connection.write(OwnCommand.text(CommandType.PING));
-            }
-            usedLately = false;
-        });
+    /** Reads the transaction before the calls, since its EXEC is counted before it ends. */
+    private boolean isIdle() {
+        return begun == null && unanswered.get() == 0 && pending.stream().allMatch(entry -> entry.call.isDone());
     }
 
     @Override
@@ -505,13 +459,17 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
 
     @Override
     public boolean isOpen() {
-        return !dead && !closing.get();
+        return !closing.get() && writer.isOpen();
     }
 
     @Override
     public void close() {
         if (closing.compareAndSet(false, true)) {
-            connection.drop();
+            if (unanswered.get() == 0 && isIdle() && reusable) {
+                writer.release(watching);
+            } else {
+                writer.close();
+            }
         }
     }
 }

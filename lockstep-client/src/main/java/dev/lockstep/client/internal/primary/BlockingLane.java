@@ -15,8 +15,6 @@ import dev.lockstep.client.internal.runtime.Backoff;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;
 import io.lettuce.core.protocol.CommandType;
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -28,11 +26,9 @@ import org.jspecify.annotations.Nullable;
 public final class BlockingLane implements CallDestination {
 
     private static final Backoff RETRY = new Backoff(20, 500, TimeUnit.MILLISECONDS);
-    private static final int MOST_IDLE = 8;
+
     /** A load balancer or NAT drops an idle connection without a word, and a blocking command could not tell that from waiting. */
     private static final long PING_AFTER = TimeUnit.SECONDS.toNanos(1);
-
-    private record Idle(NodeLink link, long since) {}
 
     private final ShardContext shard;
     private final PrimaryLane primary;
@@ -44,8 +40,7 @@ public final class BlockingLane implements CallDestination {
     /** Why the last attempt to open a link has failed; null if it has not. */
     private volatile @Nullable String obstacle;
 
-    @GuardedBy("this")
-    private final Deque<Idle> idle = new ArrayDeque<>();
+    private final IdlePool<NodeLink> idle = new IdlePool<>(NodeLink::close);
 
     @GuardedBy("this")
     private final Set<NodeLink> all = new LinkedHashSet<>();
@@ -80,13 +75,15 @@ public final class BlockingLane implements CallDestination {
             retry(call);
             return;
         }
-        Idle newest = takeIdle();
+        IdlePool.Idle<NodeLink> newest = idle.poll(link -> !link.isDead()
+                && !link.wasClosedHere()
+                && link.identity.process().equals(primary.process()));
         if (newest == null) {
             open(to, call);
-        } else if (shard.scheduler.now() - newest.since < PING_AFTER) {
-            send(call, newest.link);
+        } else if (shard.scheduler.now() - newest.since() < PING_AFTER) {
+            send(call, newest.connection());
         } else {
-            sendAfterPing(call, newest.link);
+            sendAfterPing(call, newest.connection());
         }
     }
 
@@ -100,9 +97,7 @@ public final class BlockingLane implements CallDestination {
 
             @Override
             public void lost() {
-                for (Idle other = takeIdle(); other != null; other = takeIdle()) {
-                    other.link.close();
-                }
+                idle.clear();
                 retry(call);
             }
         };
@@ -159,7 +154,6 @@ public final class BlockingLane implements CallDestination {
             left = all.stream()
                     .filter(link -> !link.identity.process().equals(process))
                     .toList();
-            idle.removeIf(each -> left.contains(each.link));
         }
         left.forEach(NodeLink::close);
     }
@@ -189,26 +183,12 @@ public final class BlockingLane implements CallDestination {
         }
     }
 
-    private synchronized @Nullable Idle takeIdle() {
-        while (!idle.isEmpty()) {
-            Idle newest = idle.pop();
-            NodeLink link = newest.link;
-            if (!link.isDead() && link.identity.process().equals(primary.process())) {
-                return newest;
-            }
-            link.close();
-        }
-        return null;
+    private void release(NodeLink link) {
+        idle.offer(link, shard.scheduler.now());
     }
 
-    private void release(NodeLink link) {
-        synchronized (this) {
-            if (!closed && idle.size() < MOST_IDLE) {
-                idle.push(new Idle(link, shard.scheduler.now()));
-                return;
-            }
-        }
-        link.close();
+    public void evictIdle() {
+        idle.evictExpired(shard.scheduler.now());
     }
 
     /**
@@ -219,9 +199,9 @@ public final class BlockingLane implements CallDestination {
         List<NodeLink> left;
         synchronized (this) {
             closed = true;
-            left = dissolved ? idle.stream().map(Idle::link).toList() : List.copyOf(all);
-            idle.clear();
+            left = dissolved ? List.of() : List.copyOf(all);
         }
+        idle.close();
         left.forEach(NodeLink::close);
     }
 
@@ -284,7 +264,6 @@ public final class BlockingLane implements CallDestination {
         public void lost(NodeLink link, List<Attempt> open) {
             synchronized (BlockingLane.this) {
                 all.remove(link);
-                idle.removeIf(each -> each.link.equals(link));
             }
             RecoveredCalls recovered = RecoveredCalls.of(open, shard);
             if (recovered.fence()) {

@@ -16,6 +16,7 @@ import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.client.internal.near.TrackedLane;
 import dev.lockstep.client.internal.primary.BlockingLane;
+import dev.lockstep.client.internal.primary.IdlePool;
 import dev.lockstep.client.internal.primary.PrimaryLane;
 import dev.lockstep.client.internal.primary.PrimaryLaneOwner;
 import dev.lockstep.client.internal.replica.Replicas;
@@ -32,6 +33,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArraySet;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -43,15 +45,6 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     /** Proxies close idle connections, often after 30 s, and load balancers drop them without a word. */
     private static final int BEATS_PER_KEEP_ALIVE = 10;
 
-    /** A connection to the primary that one caller has to itself. */
-    public interface ExclusiveConnection {
-        /** This process is the primary now. */
-        void movedTo(String process);
-
-        /** Sends a PING if the connection has been idle since the last time. */
-        void keepAlive();
-    }
-
     private static final Logger log = LoggerFactory.getLogger(ShardRoute.class);
 
     public final ShardContext context;
@@ -62,7 +55,10 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     public final GroupCommit commit;
     public final Losses losses;
 
-    public final Set<ExclusiveConnection> exclusives = ConcurrentHashMap.newKeySet();
+    public final IdlePool<ExclusiveLink> idleExclusives = new IdlePool<>(ExclusiveLink::close);
+
+    /** Borrowed or idle. */
+    final Set<ExclusiveLink> exclusives = new CopyOnWriteArraySet<>();
 
     /** Whether the topology gives the shard any slot. */
     volatile boolean ownsSlots;
@@ -419,10 +415,12 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     /** One thread must call this method once a second. */
     public void beat() {
         replicas.measure();
+        blocking.evictIdle();
+        idleExclusives.evictExpired(context.scheduler.now());
         pingIfDoubted();
         if (++beats % BEATS_PER_KEEP_ALIVE == 0) {
             primary.ping();
-            exclusives.forEach(ExclusiveConnection::keepAlive);
+            exclusives.forEach(ExclusiveLink::keepAlive);
         }
     }
 
@@ -435,6 +433,7 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     /** @param dissolving whether only this shard has left the deployment. Its calls then go to the present owners of their slots */
     void close(boolean dissolving) {
         blocking.close(dissolving);
+        idleExclusives.close();
         tracked.close();
         replicas.close();
         primary.close(dissolving);

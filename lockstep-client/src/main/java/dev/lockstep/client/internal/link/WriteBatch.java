@@ -1,0 +1,39 @@
+package dev.lockstep.client.internal.link;
+
+import dev.lockstep.client.internal.runtime.Connection;
+import io.lettuce.core.protocol.RedisCommand;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Writes commands with one flush. Each message takes one buffer, so none may grow large. Only for the connection's event loop. */
+public final class WriteBatch {
+
+    private static final int MESSAGE_BYTES = 64 << 10;
+
+    private final Connection connection;
+    private List<RedisCommand<?, ?, ?>> message = new ArrayList<>();
+    private int bytes;
+
+    public WriteBatch(Connection connection) {
+        this.connection = connection;
+    }
+
+    /** @param length about how many bytes the command takes */
+    public void add(RedisCommand<?, ?, ?> command, int length) {
+        message.add(command);
+        bytes += length;
+        if (bytes > MESSAGE_BYTES) {
+            connection.writeTogether(message, bytes);
+            message = new ArrayList<>();
+            bytes = 0;
+        }
+    }
+
+    /** Ends the batch. */
+    public void flush() {
+        if (!message.isEmpty()) {
+            connection.writeTogether(message, bytes);
+        }
+        connection.flush();
+    }
+}

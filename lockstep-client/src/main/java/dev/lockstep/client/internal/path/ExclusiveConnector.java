@@ -1,0 +1,193 @@
+package dev.lockstep.client.internal.path;
+
+import dev.lockstep.client.NoPrimaryException;
+import dev.lockstep.client.NotSentException;
+import dev.lockstep.client.internal.link.LinkOpener;
+import dev.lockstep.client.internal.primary.IdlePool;
+import dev.lockstep.client.internal.route.ExclusiveLink;
+import dev.lockstep.client.internal.route.ShardRoute;
+import dev.lockstep.client.internal.runtime.Backoff;
+import dev.lockstep.client.internal.runtime.Durations;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.Causes;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.IntSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** One request for an {@link ExclusiveLink} to the primary of a slot. It retries until its deadline, one attempt at a time. */
+final class ExclusiveConnector {
+
+    /**
+     * A link for one caller.
+     *
+     * @param idleSince null if the link is new
+     */
+    record Lease(ExclusiveLink link, int slot, @Nullable Long idleSince) {}
+
+    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+    private static final long WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+    private static final Backoff MISSES = new Backoff(1, 100, TimeUnit.MILLISECONDS);
+    private static final Backoff FAILURES = new Backoff(2, 500, TimeUnit.MILLISECONDS);
+
+    private final ClientCore core;
+    private final IntSupplier slotOfKeys;
+    private final boolean mayReuse;
+    private final long timeoutNanos;
+    private final long deadline;
+    private final CompletableFuture<Lease> result = new CompletableFuture<>();
+    private volatile @Nullable String lastFailure;
+    private int misses;
+    private int failures;
+
+    private ExclusiveConnector(ClientCore core, IntSupplier slotOfKeys, boolean mayReuse, long timeoutNanos) {
+        this.core = core;
+        this.slotOfKeys = slotOfKeys;
+        this.mayReuse = mayReuse;
+        this.timeoutNanos = timeoutNanos;
+        this.deadline = core.now() + timeoutNanos;
+    }
+
+    /** Opens a new link. Cancelling the future ends the attempts. */
+    static CompletableFuture<Lease> connect(ClientCore core, int slot, long timeoutNanos) {
+        ExclusiveConnector connector = new ExclusiveConnector(core, () -> slot, false, timeoutNanos);
+        connector.attempt();
+        return connector.result;
+    }
+
+    /**
+     * Takes an idle link, or waits for a new one. An interrupt does not end the wait.
+     *
+     * @param slotOfKeys -1 without a Redis Cluster. It is asked at each attempt, since a single server may turn out to be one
+     */
+    static Lease acquire(ClientCore core, IntSupplier slotOfKeys, long timeoutNanos) {
+        ExclusiveConnector connector = new ExclusiveConnector(core, slotOfKeys, true, timeoutNanos);
+        connector.attempt();
+        if (!connector.result.isDone()) {
+            connector.await();
+        }
+        try {
+            return connector.result.join();
+        } catch (CompletionException e) {
+            throw e.getCause() instanceof NotSentException failure ? (NotSentException) failure.fillInStackTrace() : e;
+        }
+    }
+
+    /** Checks the deadline itself, since the event loop may be blocked or gone. */
+    private void await() {
+        boolean interrupted = false;
+        CompletableFuture<?> waiting = core.registerWaitingThread(Math.max(0, slotOfKeys.getAsInt()), null);
+        try {
+            while (!hasEnded()) {
+                interrupted |= Thread.interrupted();
+                if (waiting.isDone()) {
+                    result.completeExceptionally(new NoPrimaryException(
+                            "No exclusive connection was opened: there was no primary, and the limit of"
+                                    + " waiting threads was reached (maxWaitingThreads)"));
+                }
+                core.environment
+                        .scheduler()
+                        .await(result, Math.min(WAIT_NANOS, Math.max(POLL_NANOS, deadline - core.now())));
+            }
+        } finally {
+            waiting.cancel(false);
+            if (interrupted) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+
+    private boolean hasEnded() {
+        if (core.routes.isClosed()) {
+            result.completeExceptionally(
+                    new NotSentException("No exclusive connection was opened: this Lockstep is closed"));
+        } else if (core.now() - deadline > 0) {
+            int slot = slotOfKeys.getAsInt();
+            ShardRoute shard = core.routes.owner(slot);
+            result.completeExceptionally(new NoPrimaryException(
+                    "No exclusive connection was opened within " + Durations.text(timeoutNanos) + ": "
+                            + (lastFailure != null
+                                    ? lastFailure
+                                    : (shard == null ? core.routes.destination(Math.max(0, slot)) : shard).trouble())));
+        }
+        return result.isDone();
+    }
+
+    private void attempt() {
+        if (hasEnded()) {
+            return;
+        }
+        int slot = slotOfKeys.getAsInt();
+        ShardRoute shard = core.routes.owner(slot);
+        NodeAddress primary = shard == null ? null : shard.primary.address();
+        if (shard == null || primary == null) {
+            retryIn(POLL_NANOS);
+            return;
+        }
+        username()
+                .thenCompose(username -> reuse(shard, slot, username)
+                        ? CompletableFuture.<Void>completedFuture(null)
+                        : shard.context
+                                .opener
+                                .connect(primary)
+                                .thenAccept(greeted -> admit(greeted, shard, slot, username)))
+                .whenComplete((done, failure) -> {
+                    if (failure != null) {
+                        lastFailure = "the last connection to " + primary + " failed: " + Causes.rootText(failure);
+                        shard.context.suspect(primary, "no exclusive connection");
+                        retryIn(FAILURES.nanos(failures++));
+                    }
+                });
+    }
+
+    /** Only a provider of credentials can change the user. */
+    private CompletableFuture<String> username() {
+        Deployment deployment = core.environment.deployment();
+        return deployment.password() != null
+                ? CompletableFuture.completedFuture("")
+                : deployment
+                        .resolveCredentials()
+                        .thenApply(credentials -> Objects.toString(credentials.getUsername(), ""));
+    }
+
+    private boolean reuse(ShardRoute shard, int slot, String username) {
+        IdlePool.Idle<ExclusiveLink> idle = mayReuse
+                ? shard.idleExclusives.poll(link -> link.isOpen()
+                        && link.username.equals(username)
+                        && shard.primary.isOpenTo(link.identity.process()))
+                : null;
+        if (idle != null) {
+            complete(new Lease(idle.connection(), slot, idle.since()));
+        }
+        return idle != null;
+    }
+
+    private void admit(LinkOpener.Greeted greeted, ShardRoute shard, int slot, String username) {
+        String process = shard.primary.admit(greeted.landing());
+        if (process == null) {
+            shard.context.opener.leave(greeted);
+            lastFailure = "new connections did not reach the present primary";
+            retryIn(MISSES.nanos(++misses / 2));
+        } else {
+            complete(new Lease(new ExclusiveLink(shard, greeted, process, username), slot, null));
+        }
+    }
+
+    /** The link is registered with its shard by now, and so learns of every later change of the primary. */
+    private void complete(Lease lease) {
+        ExclusiveLink link = lease.link;
+        if (!link.identity.process().equals(link.shard.primary.process())
+                || lease.slot != slotOfKeys.getAsInt()
+                || !result.complete(lease)) {
+            link.close();
+            retryIn(POLL_NANOS);
+        }
+    }
+
+    private void retryIn(long nanos) {
+        core.environment.scheduler().later(nanos, this::attempt);
+    }
+}
