@@ -27,6 +27,10 @@ record Servers(int shards, int replicas) {
 
     /** Starts the servers without persistence. */
     LocalDeployment start() {
+        return start(Duration.ZERO);
+    }
+
+    LocalDeployment start(Duration roundTrip) {
         LocalRedis plan;
         if (cluster()) {
             plan = LocalRedis.cluster().shards(shards).replicas(replicas);
@@ -35,7 +39,12 @@ record Servers(int shards, int replicas) {
         } else {
             plan = LocalRedis.standalone();
         }
-        return plan.config("appendonly", "no").start();
+        LocalDeployment started =
+                plan.links(!roundTrip.isZero()).config("appendonly", "no").start();
+        if (!roundTrip.isZero()) {
+            started.distance(roundTrip);
+        }
+        return started;
     }
 
     /** Has a long connect timeout, because a new JVM on a busy machine may need seconds for its first connection. */

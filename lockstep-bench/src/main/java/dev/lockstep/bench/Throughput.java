@@ -4,6 +4,7 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -19,6 +20,7 @@ public final class Throughput {
             1_000,
             3,
             new Options.Spec("--shape", "only this load, from 1 on; 0 for all", 0, 0),
+            new Options.Spec("--distance", "round trip to the servers, in milliseconds", 0, 0),
             new Options.Spec("--shards", "shards of a cluster; 0 for none", 0, 0),
             new Options.Spec("--replicas", "of each primary; 0 without shards: one server, no Sentinel", 2, 0));
 
@@ -36,7 +38,7 @@ public final class Throughput {
     static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         Options options = Options.parse(Throughput.class, OPTIONS, arguments);
         Servers servers = new Servers(options.number("--shards"), options.number("--replicas"));
-        try (LocalDeployment deployment = servers.start();
+        try (LocalDeployment deployment = servers.start(Duration.ofMillis(options.number("--distance")));
                 Lockstep cache = Servers.connect(deployment);
                 OtherClients peers = servers.peers(deployment)) {
             Results evidence = new Results(

@@ -1,0 +1,192 @@
+package dev.lockstep.bench;
+
+import static dev.lockstep.bench.SpringWorkload.cacheMiss;
+import static dev.lockstep.bench.SpringWorkload.checkAndSet;
+import static dev.lockstep.bench.SpringWorkload.hash;
+import static dev.lockstep.bench.SpringWorkload.pipelinedTransactions;
+import static dev.lockstep.bench.SpringWorkload.request;
+import static dev.lockstep.bench.SpringWorkload.set;
+import static dev.lockstep.bench.SpringWorkload.transaction;
+import static dev.lockstep.bench.SpringWorkload.workers;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
+/** The time of ordinary work in a Spring Boot application, with Lockstep and with Spring Data Redis alone. */
+public final class SpringOperations {
+
+    static final List<Options.Spec> OPTIONS = Options.rounds(
+            11,
+            150,
+            10,
+            new Options.Spec("--table", "the only table to measure, from 1; 0 for all", 0, 0),
+            new Options.Spec("--row", "the only row of each table, from 1; 0 for all", 0, 0),
+            new Options.Spec("--shards", "of the cluster behind web requests", 30, 3));
+
+    private enum Target {
+        LOCAL,
+        DISTANT,
+        TLS,
+        CLUSTER,
+        WEB
+    }
+
+    private record Table(String title, Target target, List<SpringWorkload> rows) {}
+
+    private SpringOperations() {}
+
+    public static void main(String[] arguments) throws IOException, InterruptedException {
+        run(Options.parse(SpringOperations.class, OPTIONS, arguments), System.out);
+    }
+
+    private static List<Table> tables(int shards) {
+        List<SpringWorkload> families = Stream.of(100, 1000)
+                .flatMap(size -> SpringWorkload.families(size).stream())
+                .toList();
+        return List.of(
+                new Table(
+                        "One server",
+                        Target.LOCAL,
+                        List.of(
+                                transaction(2),
+                                checkAndSet(),
+                                transaction(1000),
+                                transaction(10_000),
+                                hash(10_000),
+                                set(100_000),
+                                set(1_000_000))),
+                new Table(
+                        "One server, 1 ms away",
+                        Target.DISTANT,
+                        List.of(
+                                transaction(2),
+                                pipelinedTransactions(20),
+                                pipelinedTransactions(200),
+                                workers(32),
+                                cacheMiss(true),
+                                cacheMiss(false))),
+                new Table("One server with TLS", Target.TLS, List.of(transaction(2))),
+                new Table(
+                        shards + " shards with a replica each, no pool",
+                        Target.WEB,
+                        List.of(
+                                request("A request with Spring Session and a token", "/session"),
+                                request("A request with one `GET` and a token", "/read"))),
+                new Table("One server", Target.LOCAL, families),
+                new Table("3 shards", Target.CLUSTER, families));
+    }
+
+    static void run(Options options, PrintStream out) throws IOException, InterruptedException {
+        for (Table table : select(tables(options.number("--shards")), options.number("--table"))) {
+            try (LocalDeployment servers = start(table.target, options.number("--shards"));
+                    SpringContender ours = new SpringContender(true, properties(table.target, servers));
+                    SpringContender theirs = new SpringContender(false, properties(table.target, servers))) {
+                out.println("| " + table.title
+                        + " | Lockstep, µs | Spring Data Redis, µs | Ratio of times |\n|---|---|---|---|");
+                for (SpringWorkload row : select(table.rows, options.number("--row"))) {
+                    servers.flushAll();
+                    out.println(measure(row, ours, theirs, options));
+                }
+                out.println();
+            }
+        }
+    }
+
+    private static <T> List<T> select(List<T> all, int number) {
+        return number == 0 ? all : all.stream().skip(number - 1L).limit(1).toList();
+    }
+
+    private static LocalDeployment start(Target target, int shards) {
+        LocalRedis plan = switch (target) {
+            case LOCAL, DISTANT, TLS ->
+                LocalRedis.standalone().links(target == Target.DISTANT).tls(target == Target.TLS);
+            case CLUSTER -> LocalRedis.cluster().replicas(0);
+            // With a short timeout, the gossip of 60 nodes takes a whole core.
+            case WEB ->
+                LocalRedis.cluster()
+                        .shards(shards)
+                        .replicas(1)
+                        .nodeTimeout(Duration.ofMinutes(1))
+                        .startWithin(Duration.ofMinutes(5));
+        };
+        LocalDeployment servers = plan.config("appendonly", "no").start();
+        if (target == Target.DISTANT) {
+            servers.distance(Duration.ofMillis(1));
+        }
+        return servers;
+    }
+
+    private static List<String> properties(Target target, LocalDeployment servers) {
+        LocalServer seed = servers.primaries().get(0);
+        String host = "spring.data.redis.host=" + seed.host();
+        String port = "spring.data.redis.port=" + seed.port();
+        String nodes = "spring.data.redis.cluster.nodes=" + seed.host() + ":" + seed.port();
+        return switch (target) {
+            case LOCAL, DISTANT -> List.of(host, port);
+            case TLS ->
+                List.of(
+                        host,
+                        port,
+                        "spring.data.redis.ssl.bundle=redis",
+                        "spring.ssl.bundle.pem.redis.truststore.certificate=file:" + servers.caFile());
+            case CLUSTER -> List.of(nodes);
+            case WEB ->
+                List.of(
+                        nodes,
+                        "spring.data.redis.lettuce.pool.enabled=false",
+                        "spring.main.web-application-type=servlet",
+                        "server.address=127.0.0.1",
+                        "server.port=0",
+                        "server.shutdown=immediate",
+                        "server.tomcat.max-keep-alive-requests=-1",
+                        "server.tomcat.basedir=" + servers.directory().resolve("tomcat"),
+                        "lockstep.session.propagation=cookie");
+        };
+    }
+
+    private static String measure(SpringWorkload row, SpringContender ours, SpringContender theirs, Options options)
+            throws IOException, InterruptedException {
+        List<SpringWorkload.Operation> operations =
+                List.of(row.setUp().apply(ours), row.setUp().apply(theirs));
+        long nanos = TimeUnit.MILLISECONDS.toNanos(options.number("--millis"));
+        List<List<Double>> micros = Turns.take(
+                        operations, options.number("--warmups"), options.number("--rounds"), operation ->
+                                new double[] {microsEach(operation, nanos)})
+                .values()
+                .stream()
+                .map(rounds -> rounds.stream().map(round -> round[0]).toList())
+                .toList();
+        return String.format(
+                Locale.ROOT,
+                "| %s | %,.0f | %,.0f | %s |",
+                row.name(),
+                Ratios.median(micros.get(0).stream()),
+                Ratios.median(micros.get(1).stream()),
+                Ratios.of(micros.get(0), micros.get(1)));
+    }
+
+    private static double microsEach(SpringWorkload.Operation operation, long nanos)
+            throws IOException, InterruptedException {
+        long start = System.nanoTime();
+        for (int count = 1; ; count++) {
+            try {
+                operation.run();
+            } catch (ExecutionException e) {
+                throw new IllegalStateException(e);
+            }
+            long elapsed = System.nanoTime() - start;
+            if (elapsed >= nanos) {
+                return elapsed / 1e3 / count;
+            }
+        }
+    }
+}
