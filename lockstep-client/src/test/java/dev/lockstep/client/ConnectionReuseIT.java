@@ -168,6 +168,25 @@ class ConnectionReuseIT {
     }
 
     @Test
+    void noCommandRunsWithoutItsMulti() {
+        start(LocalRedis.standalone().links(true));
+        clientId();
+        List<LinkConnection> all = redis.clientLink(server).connections();
+        all.get(all.size() - 1).hold();
+        try (Exclusive<String, String> own = client.exclusive()) {
+            own.async().get("count");
+            own.connection().setTimeout(Duration.ofMillis(200));
+            RedisFuture<String> multi = own.async().multi();
+            own.connection().setTimeout(Duration.ofSeconds(20));
+            RedisFuture<Long> queued = own.async().incr("count");
+            await().until(multi::isDone);
+            all.get(all.size() - 1).release();
+            await().until(queued::isDone);
+        }
+        assertThat(server.calls("incr")).isZero();
+    }
+
+    @Test
     void aConnectionIsNotReplacedAfterItsWatchWasAnswered() {
         start(LocalRedis.standalone());
         long id = clientId();

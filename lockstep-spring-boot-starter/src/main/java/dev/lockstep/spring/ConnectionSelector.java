@@ -72,6 +72,13 @@ final class ConnectionSelector {
         exposed = true;
     }
 
+    /** Spring Data stops waiting for a pipeline at its first failure, and closing the connection would abort later transactions. */
+    void pipelineFailed() {
+        if (!usesOwn()) {
+            awaitTransactions();
+        }
+    }
+
     boolean maySelect() {
         return !mustShare;
     }
@@ -142,12 +149,21 @@ final class ConnectionSelector {
 
     private void beforeSharedCall() {
         sharedHasCalls = pipeline != null;
+        awaitTransactions();
+    }
+
+    /** Waits for the transactions that the pipeline has ended, and discards one that is still open. */
+    void awaitTransactions() {
         if (!ownHasCalls || own == null) {
             return;
         }
         ownHasCalls = false;
         try {
-            awaitEarlierCalls(own.connection(), null);
+            if (own.connection().isMulti()) {
+                own.sync().discard();
+            } else {
+                awaitEarlierCalls(own.connection(), null);
+            }
         } catch (RedisException lost) {
             closeOwn(); // each call reports its outcome when the pipeline is closed
         }

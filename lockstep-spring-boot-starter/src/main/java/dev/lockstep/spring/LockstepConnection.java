@@ -90,6 +90,9 @@ final class LockstepConnection extends LettuceConnection {
     public List<Object> closePipeline() {
         try {
             return super.closePipeline();
+        } catch (RuntimeException e) {
+            selector.pipelineFailed();
+            throw e;
         } finally {
             selector.closePipeline();
         }
@@ -223,6 +226,7 @@ final class LockstepConnection extends LettuceConnection {
 
     @Override
     public void close() {
+        selector.awaitTransactions();
         super.close();
         selector.close();
         if (subscription != null) {

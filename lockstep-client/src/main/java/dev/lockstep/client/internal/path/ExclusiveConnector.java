@@ -11,7 +11,7 @@ import dev.lockstep.client.internal.runtime.Durations;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;
-import java.util.Objects;
+import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
@@ -127,13 +127,13 @@ final class ExclusiveConnector {
             retryIn(POLL_NANOS);
             return;
         }
-        username()
-                .thenCompose(username -> reuse(shard, slot, username)
+        loginId()
+                .thenCompose(loginId -> reuse(shard, slot, loginId)
                         ? CompletableFuture.<Void>completedFuture(null)
                         : shard.context
                                 .opener
                                 .connect(primary)
-                                .thenAccept(greeted -> admit(greeted, shard, slot, username)))
+                                .thenAccept(greeted -> admit(greeted, shard, slot, loginId)))
                 .whenComplete((done, failure) -> {
                     if (failure != null) {
                         lastFailure = "the last connection to " + primary + " failed: " + Causes.rootText(failure);
@@ -143,20 +143,21 @@ final class ExclusiveConnector {
                 });
     }
 
-    /** Only a provider of credentials can change the user. */
-    private CompletableFuture<String> username() {
+    /** A provider of credentials may change the user, or give tokens whose connections expire with them. */
+    private CompletableFuture<String> loginId() {
         Deployment deployment = core.environment.deployment();
         return deployment.password() != null
                 ? CompletableFuture.completedFuture("")
                 : deployment
                         .resolveCredentials()
-                        .thenApply(credentials -> Objects.toString(credentials.getUsername(), ""));
+                        .thenApply(credentials ->
+                                credentials.getUsername() + ":" + Arrays.hashCode(credentials.getPassword()));
     }
 
-    private boolean reuse(ShardRoute shard, int slot, String username) {
+    private boolean reuse(ShardRoute shard, int slot, String loginId) {
         IdlePool.Idle<ExclusiveLink> idle = mayReuse
                 ? shard.idleExclusives.poll(link -> link.isOpen()
-                        && link.username.equals(username)
+                        && link.loginId.equals(loginId)
                         && shard.primary.isOpenTo(link.identity.process()))
                 : null;
         if (idle != null) {
@@ -165,14 +166,14 @@ final class ExclusiveConnector {
         return idle != null;
     }
 
-    private void admit(LinkOpener.Greeted greeted, ShardRoute shard, int slot, String username) {
+    private void admit(LinkOpener.Greeted greeted, ShardRoute shard, int slot, String loginId) {
         String process = shard.primary.admit(greeted.landing());
         if (process == null) {
             shard.context.opener.leave(greeted);
             lastFailure = "new connections did not reach the present primary";
             retryIn(MISSES.nanos(++misses / 2));
         } else {
-            complete(new Lease(new ExclusiveLink(shard, greeted, process, username), slot, null));
+            complete(new Lease(new ExclusiveLink(shard, greeted, process, loginId), slot, null));
         }
     }
 

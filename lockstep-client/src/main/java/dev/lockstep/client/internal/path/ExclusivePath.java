@@ -102,15 +102,26 @@ public final class ExclusivePath implements Dispatcher {
             Throwable gap = executes == null ? null : executes.gap;
             if (executes != null && gap != null) {
                 batch.accept(OwnCommand.text(CommandType.DISCARD));
+                skip();
                 failDiscarded(this, executes, gap);
             } else if (call.send(link.address())) {
                 batch.accept(attempt(link));
                 if (link.hasHistory() && transaction == null) {
                     classify(this, batch);
                 }
-            } else if (transaction != null) {
-                transaction.lacks(new NotSentException(call.name() + " had ended before it was sent"));
+            } else {
+                skip();
+                if (call.traits.access() == CommandTraits.Access.PREAMBLE) {
+                    writer.close(); // the later calls would mean something else
+                } else if (transaction != null) {
+                    transaction.lacks(new NotSentException(call.name() + " had ended before it was sent"));
+                }
             }
+        }
+
+        private void skip() {
+            reusable = false;
+            unanswered.decrementAndGet();
         }
     }
 
@@ -367,6 +378,10 @@ public final class ExclusivePath implements Dispatcher {
             reusable = false; // a refused MULTI, EXEC or UNWATCH leaves the state unknown
         }
         unanswered.decrementAndGet();
+        if (error == null && entry.transaction == null && writer.isDemoted(link)) {
+            writer.close(); // a replica's reply may be old
+            return;
+        }
         Redirect redirect = shard.context.redirect(error, address);
         if (redirect != null) {
             core.routes.moved(slot, redirect, shard);

@@ -6,6 +6,7 @@ import dev.lockstep.client.internal.link.WriteBatch;
 import dev.lockstep.client.internal.route.ExclusiveLink;
 import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Standing;
+import dev.lockstep.topology.internal.ErrorReplies;
 import io.lettuce.core.protocol.AsyncCommand;
 import io.lettuce.core.protocol.CommandType;
 import io.lettuce.core.protocol.RedisCommand;
@@ -56,6 +57,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
     private volatile boolean accepted;
 
     private volatile boolean hasExec;
+    private volatile boolean demoted;
     private volatile boolean closed;
 
     /** The reused link, once its replies no longer count. */
@@ -91,6 +93,11 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
 
     boolean isOpen() {
         return !closed && (!accepted || link.isOpen());
+    }
+
+    /** Whether the probe has found a replica, after a transaction was written behind it. */
+    boolean isDemoted(ExclusiveLink other) {
+        return demoted && other == lease.link();
     }
 
     boolean isRejected(ExclusiveLink other) {
@@ -168,12 +175,11 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
         return call.command.getType() == CommandType.MULTI || call.command.getType() == CommandType.WATCH;
     }
 
-    /** The calls after one that has timed out meanwhile might run without their WATCH or SELECT, so that closes the connection. */
+    /** The calls after one that has timed out meanwhile might run without their MULTI or WATCH, so that closes the connection. */
     private void accept(ExclusiveLink target) {
         accepted = true;
-        Outgoing oldestHeld = outbox.peek();
-        if (!speculative.stream().allMatch(sent -> sent.call().send(target.address()))
-                || (oldestHeld != null && oldestHeld.call().isDone())) {
+
+        if (!speculative.stream().allMatch(sent -> sent.call().send(target.address()))) {
             close();
         }
         speculative.clear();
@@ -184,12 +190,17 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
         var probe = new AsyncCommand<>(
                 showsRole ? OwnCommand.text(CommandType.INFO, "replication") : OwnCommand.text(CommandType.PING));
         probe.whenComplete((reply, failure) -> {
-            if (failure != null
-                    || (showsRole
-                            && !reply.contains("role:master")
-                            && Standing.of(reply).role() != Role.PRIMARY)) {
+            demoted = failure == null
+                    && showsRole
+                    && !reply.contains("role:master")
+                    && Standing.of(reply).role() != Role.PRIMARY;
+            boolean failed = failure != null && (showsRole || !ErrorReplies.isForbidden(ErrorReplies.of(failure)));
+            if (accepted) {
+                return;
+            }
+            if (demoted || failed) {
                 reject(target);
-            } else if (!accepted && !isRejected(target)) {
+            } else if (!isRejected(target)) {
                 if (target.isOpen()) {
                     accept(target);
                 }
@@ -205,7 +216,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
 
     @Override
     public void onTimer(ExclusiveLink target) {
-        if (!accepted && !isRejected(target) && probedAt != null) {
+        if (!accepted && target == lease.link() && !isRejected(target) && probedAt != null) {
             if (core.now() - probedAt
                     < core.environment.deployment().socketTimeout().toNanos()) {
                 target.startTimer();
@@ -232,7 +243,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
             return;
         }
         rejected = target;
-        if (accepted || closed) {
+        if (closed) {
             close();
             return;
         }
@@ -267,7 +278,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
     /** Gives the link back for reuse. No call may be open. */
     void release(boolean unwatch) {
         ExclusiveLink target = link;
-        if (closed || !target.isOpen()) {
+        if (closed || !target.isOpen() || isDemoted(target)) {
             close();
         } else if (!unwatch) {
             target.release(accepted ? core.now() : idleSince());

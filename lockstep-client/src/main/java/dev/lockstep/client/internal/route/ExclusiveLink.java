@@ -34,19 +34,19 @@ public final class ExclusiveLink {
     public final Landing landing;
     public final LinkIdentity identity;
 
-    /** The user name with which it has logged in. */
-    public final String username;
+    /** Identifies the credentials with which it has logged in. */
+    public final String loginId;
 
     private final AtomicBoolean timerRunning = new AtomicBoolean();
     private volatile @Nullable Borrower borrower;
     private volatile boolean closed;
 
-    public ExclusiveLink(ShardRoute shard, LinkOpener.Greeted greeted, String process, String username) {
+    public ExclusiveLink(ShardRoute shard, LinkOpener.Greeted greeted, String process, String loginId) {
         this.shard = shard;
         this.connection = greeted.connection();
         this.landing = greeted.landing();
         this.identity = greeted.as(process);
-        this.username = username;
+        this.loginId = loginId;
         shard.exclusives.add(this);
         execute(() -> connection.onLoss(this::lost));
     }

@@ -1,0 +1,63 @@
+package dev.lockstep.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.lockstep.local.LinkConnection;
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.springframework.data.redis.connection.RedisConnection;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
+
+/** The transactions of a pipeline go out together, on one connection. */
+@Tag("long")
+class PipelineRoundTripsIT {
+
+    private static final byte[] COUNT = "count".getBytes(StandardCharsets.UTF_8);
+
+    private static void increment(RedisConnection connection) {
+        connection.multi();
+        connection.stringCommands().incr(COUNT);
+        connection.exec();
+    }
+
+    @Test
+    void noneWaitsForAnotherAndAllRunAlthoughOneFails() {
+        try (LocalDeployment servers = LocalRedis.standalone().links(true).start()) {
+            LocalServer server = servers.primary();
+            Applications.runner(servers).run(context -> {
+                RedisConnectionFactory factory = context.getBean(RedisConnectionFactory.class);
+                try (RedisConnection connection = factory.getConnection()) {
+                    increment(connection);
+                    List<LinkConnection> sockets = servers.clientLink(server).connections();
+                    LinkConnection idle = sockets.get(sockets.size() - 1);
+                    connection.openPipeline();
+                    long pings = server.calls("ping");
+                    IntStream.range(0, 200).forEach(i -> increment(connection));
+                    assertThat(connection.closePipeline()).hasSize(200);
+                    assertThat(server.calls("ping") - pings)
+                            .as("round trips between the transactions")
+                            .isLessThan(20);
+
+                    idle.slow(Duration.ofMillis(30));
+                    connection.openPipeline();
+                    connection.listCommands().lPop(COUNT);
+                    increment(connection);
+                    assertThatThrownBy(connection::closePipeline).hasStackTraceContaining("WRONGTYPE");
+                    assertThat(server.command("GET", "count")).isEqualTo("202");
+
+                    connection.openPipeline();
+                    increment(connection);
+                }
+                assertThat(server.command("GET", "count")).isEqualTo("203");
+            });
+        }
+    }
+}
