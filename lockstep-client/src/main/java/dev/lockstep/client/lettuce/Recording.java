@@ -10,6 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,10 +26,16 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
     }
 
     /** A string, or a nil. */
-    private record Text(@Nullable ByteBuffer bytes) implements Event {
+    private static final class Text implements Event {
+        private final byte @Nullable [] content;
+
+        Text(byte @Nullable [] content) {
+            this.content = content;
+        }
+
         @Override
         public void play(CommandOutput<?, ?, ?> target) {
-            target.set(rewound(bytes));
+            target.set(wrap(content));
         }
     }
 
@@ -48,6 +55,13 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
 
     /** The end of a value. The elements of the outermost array have the depth 1. */
     private record End(int depth) implements Event {
+        private static final End[] SHARED =
+                IntStream.range(0, 8).mapToObj(End::new).toArray(End[]::new);
+
+        static End at(int depth) {
+            return depth < SHARED.length ? SHARED[depth] : new End(depth);
+        }
+
         @Override
         public void play(CommandOutput<?, ?, ?> target) {
             target.complete(depth);
@@ -120,7 +134,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
         for (int i = start; i < events.size(); i++) {
             if (events.get(i) instanceof End end && end.depth() == 1) {
                 Event first = events.get(start);
-                boolean nilOrZero = (first instanceof Text text && text.bytes() == null)
+                boolean nilOrZero = (first instanceof Text text && text.content == null)
                         || (first instanceof Whole number && number.value() == 0);
                 elements.add(new Element(errorAt(start), nilOrZero));
                 start = i + 1;
@@ -140,7 +154,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
         for (Event event : events) {
             boolean first = !done && event instanceof Text;
             done |= first;
-            changed.events.add(first ? new Text(ByteBuffer.wrap(text.getBytes(StandardCharsets.US_ASCII))) : event);
+            changed.events.add(first ? new Text(text.getBytes(StandardCharsets.US_ASCII)) : event);
         }
         return changed;
     }
@@ -160,7 +174,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
         List<@Nullable ByteBuffer> strings = new ArrayList<>();
         for (Event event : events) {
             if (event instanceof Text text) {
-                strings.add(text.bytes());
+                strings.add(wrap(text.content));
             }
         }
         return strings;
@@ -200,28 +214,28 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
 
     @Override
     public void set(@Nullable ByteBuffer bytes) {
-        ByteBuffer copy = copy(bytes);
+        byte[] copy = copy(bytes);
         noteText(copy);
         events.add(new Text(copy));
     }
 
     @Override
     public void setSingle(@Nullable ByteBuffer bytes) {
-        ByteBuffer copy = copy(bytes);
+        byte[] copy = copy(bytes);
         noteText(copy);
-        events.add(new Other(target -> target.setSingle(rewound(copy))));
+        events.add(new Other(target -> target.setSingle(wrap(copy))));
     }
 
-    private void noteText(@Nullable ByteBuffer copy) {
+    private void noteText(byte @Nullable [] copy) {
         gap |= copy == null;
-        substance |= copy != null && copy.hasRemaining();
+        substance |= copy != null && copy.length > 0;
     }
 
     @Override
     public void setBigNumber(@Nullable ByteBuffer bytes) {
-        ByteBuffer copy = copy(bytes);
+        byte[] copy = copy(bytes);
         substance = true;
-        events.add(new Other(target -> target.setBigNumber(rewound(copy))));
+        events.add(new Other(target -> target.setBigNumber(wrap(copy))));
     }
 
     @Override
@@ -244,9 +258,9 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
 
     @Override
     public void setError(ByteBuffer error) {
-        ByteBuffer copy = copy(error);
+        byte[] copy = copy(error);
         super.setError(error);
-        events.add(new Failure(getError(), target -> target.setError(rewound(copy))));
+        events.add(new Failure(getError(), target -> target.setError(wrap(copy))));
     }
 
     @Override
@@ -282,20 +296,20 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
 
     @Override
     public void complete(int depth) {
-        events.add(new End(depth));
+        events.add(End.at(depth));
     }
 
-    private static @Nullable ByteBuffer copy(@Nullable ByteBuffer bytes) {
+    private static byte @Nullable [] copy(@Nullable ByteBuffer bytes) {
         if (bytes == null) {
             return null;
         }
-        ByteBuffer copy = ByteBuffer.allocate(bytes.remaining());
-        copy.put(bytes.duplicate()).flip();
+        byte[] copy = new byte[bytes.remaining()];
+        bytes.get(bytes.position(), copy);
         return copy;
     }
 
     @SuppressWarnings("NullAway") // Lettuce's outputs take null for a nil reply
-    private static ByteBuffer rewound(@Nullable ByteBuffer copy) {
-        return copy == null ? null : copy.duplicate();
+    private static ByteBuffer wrap(byte @Nullable [] copy) {
+        return copy == null ? null : ByteBuffer.wrap(copy);
     }
 }

@@ -45,6 +45,16 @@ final class Scratch extends AbstractByteBufAllocator {
                 : new UnpooledHeapByteBuf(this, initialCapacity, maxCapacity);
     }
 
+    /** One large value gets the room that it needs. Otherwise the buffer grows by half, where Netty would copy it again for each 4 MiB. */
+    @Override
+    public int calculateNewCapacity(int minCapacity, int maxCapacity) {
+        return minCapacity <= MOST_KEPT
+                ? super.calculateNewCapacity(minCapacity, maxCapacity)
+                : (int) Math.min(
+                        maxCapacity,
+                        Math.max((long) minCapacity + USUAL_BYTES, 3L * Math.min(minCapacity, command.capacity()) / 2));
+    }
+
     @Override
     protected ByteBuf newDirectBuffer(int initialCapacity, int maxCapacity) {
         return newHeapBuffer(initialCapacity, maxCapacity);

@@ -35,6 +35,8 @@ import org.jspecify.annotations.Nullable;
 /** A client without the things that it must close: the routes, the deadlines, and the paths that lead to them. Thread-safe. */
 public final class ClientCore {
 
+    private static final ClientOptions FACADE_OPTIONS = ClientOptions.create();
+
     public final Environment environment;
     public final Routes routes;
     public final Deadlines deadlines;
@@ -92,7 +94,7 @@ public final class ClientCore {
                 dispatcher,
                 codec,
                 () -> Duration.ofNanos(chosen.timeoutNanos()),
-                ClientOptions.create(),
+                FACADE_OPTIONS,
                 environment.resources());
     }
 
