@@ -43,6 +43,8 @@ final class ClientRuntime {
     /** A replica reports its offset at least once a second. */
     private static final long LAST_WAIT = TimeUnit.SECONDS.toNanos(2);
 
+    private static final long DISCOVERY_NANOS = TimeUnit.SECONDS.toNanos(5);
+
     private static final long UNVERIFIED_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     final TopologyWatcher watcher;
@@ -100,6 +102,7 @@ final class ClientRuntime {
         watcher.addListener((before, after) -> follow(after));
         follow(watcher.current());
         followReplicasUntilVerified();
+        scheduler.later(DISCOVERY_NANOS, () -> core.routes.discovery.complete(false));
         scheduler.every(TimeUnit.SECONDS.toNanos(1), this::beat);
         scheduler.every(TimeUnit.SECONDS.toNanos(1), new PreferenceCheck(core.routes)::run);
         if (awaitPrimary) {

@@ -270,6 +270,17 @@ class ClusterCommandsIT {
     }
 
     @Test
+    void aCommandForAllShardsWaitsUntilANewClientKnowsThem() {
+        cache.primary().sync().mset(manyKeys(10));
+        redis.dataNodes().forEach(node -> node.command("CLIENT", "PAUSE", "300"));
+        try (Lockstep starting = Lockstep.builder(redis.uri()).connectLater()) {
+            var keys = starting.primary().async().keys("*");
+            starting.primary().sync().set("later", "1");
+            assertThat(keys.toCompletableFuture().join()).hasSize(10);
+        }
+    }
+
+    @Test
     void theMessagesOfAChannelArePublishedOnOneNode() {
         redis.primaries().forEach(server -> server.command("CONFIG", "RESETSTAT"));
         for (int i = 0; i < 30; i++) {

@@ -49,7 +49,10 @@ public final class Batch {
             Request request = Request.of(command);
             requests.add(request);
             accepted.add(call);
-            mayOvertake |= !traits.isKnown() || traits.blocks(request) || (readsReplicas && !traits.isRead());
+            mayOvertake |= !traits.isKnown()
+                    || path.pendingDiscovery(command, request) != null
+                    || traits.blocks(request)
+                    || (readsReplicas && !traits.isRead());
             readsReplicas |= path.policy().readsReplicas() && traits.isRead();
         } catch (RefusedException e) {
             call.completeExceptionally(e);

@@ -67,13 +67,17 @@ final class CallQueue {
     /** Sends the command over the path, now or at its turn. */
     void add(CommandPath path, RedisCommand<?, ?, ?> command, Request request, boolean pipelined) {
         CommandTraits listed = CommandTraits.of(command);
-        if (!busy && !pipelined && listed.isKnown() && !listed.blocks(request)) {
+        CompletableFuture<?> discovery = path.pendingDiscovery(command, request);
+        if (!busy && !pipelined && discovery == null && listed.isKnown() && !listed.blocks(request)) {
             path.dispatchOrFail(command, request, listed);
             return;
         }
         CompletableFuture<CommandTraits> traits = listed.isKnown()
                 ? CompletableFuture.completedFuture(listed)
                 : lookup.traitsOf(command.getType(), request);
+        if (discovery != null) {
+            traits = traits.thenCombine(discovery, (known, done) -> known);
+        }
         Turn turn = new Turn(path, command, request, traits, pipelined);
         if (startsAtOnce(turn)) {
             turn.send();

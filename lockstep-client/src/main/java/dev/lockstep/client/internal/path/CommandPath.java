@@ -3,6 +3,7 @@ package dev.lockstep.client.internal.path;
 import dev.lockstep.client.NotSentException;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.Deadlines;
+import dev.lockstep.client.internal.call.Join;
 import dev.lockstep.client.internal.call.Policy;
 import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.Request;
@@ -12,12 +13,14 @@ import dev.lockstep.topology.NodeAddress;
 import io.lettuce.core.codec.ByteArrayCodec;
 import io.lettuce.core.codec.RedisCodec;
 import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.protocol.CommandType;
 import io.lettuce.core.protocol.RedisCommand;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -70,6 +73,16 @@ public final class CommandPath {
 
     boolean isClosed() {
         return routes.isClosed();
+    }
+
+    /** What a command for all shards must wait for, just after the client's start; null if nothing. */
+    @Nullable
+    CompletableFuture<?> pendingDiscovery(RedisCommand<?, ?, ?> command, Request request) {
+        boolean waits = !routes.discovery.isDone()
+                && routes.sharded()
+                && (command.getType() == CommandType.SCAN
+                        || Join.overShards(command.getType(), request.arguments()) != null);
+        return waits ? routes.discovery : null;
     }
 
     void dropEndedBlockingCalls() {

@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -52,6 +53,9 @@ public final class Routes {
     private static final Backoff REDIRECTS = new Backoff(5, 50, TimeUnit.MILLISECONDS);
 
     public final Trackers trackers = new Trackers();
+    /** Completes when the first shards are known, or when calls to all shards should stop waiting for that. */
+    public final CompletableFuture<Boolean> discovery = new CompletableFuture<>();
+
     /** Runs whenever the lane of a shard has a new link. */
     public volatile Runnable onNewPrimary = () -> {};
 
@@ -524,6 +528,9 @@ public final class Routes {
                 single.close(true);
             }
             sharded = true;
+        }
+        if (!now.isEmpty()) {
+            discovery.complete(true);
         }
     }
 
