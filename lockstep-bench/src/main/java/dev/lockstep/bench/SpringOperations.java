@@ -110,17 +110,20 @@ public final class SpringOperations {
             case LOCAL, DISTANT, TLS ->
                 LocalRedis.standalone().links(target == Target.DISTANT).tls(target == Target.TLS);
             case CLUSTER -> LocalRedis.cluster().replicas(0);
-            // With a short timeout, the gossip of 60 nodes takes a whole core.
+            // The start waits for half of this timeout for each replica.
             case WEB ->
                 LocalRedis.cluster()
                         .shards(shards)
                         .replicas(1)
-                        .nodeTimeout(Duration.ofMinutes(1))
+                        .nodeTimeout(Duration.ofSeconds(5))
                         .startWithin(Duration.ofMinutes(5));
         };
         LocalDeployment servers = plan.config("appendonly", "no").start();
         if (target == Target.DISTANT) {
             servers.distance(Duration.ofMillis(1));
+        } else if (target == Target.WEB) {
+            // With a short timeout, the gossip of 60 nodes takes a whole core.
+            servers.dataNodes().forEach(node -> node.command("CONFIG", "SET", "cluster-node-timeout", "60000"));
         }
         return servers;
     }
