@@ -6,8 +6,6 @@ import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /**
  * What a session has seen of each shard, as a compact text for an HTTP header, a message or another process. Immutable.
@@ -18,8 +16,6 @@ import java.util.regex.Pattern;
 public final class SessionToken {
 
     private static final String VERSION = "1";
-    private static final Pattern HISTORY = Pattern.compile("[0-9a-f]{40}");
-    private static final Pattern OFFSET = Pattern.compile("[0-9]{1,18}");
 
     private final Map<String, Position> seen;
 
@@ -39,9 +35,7 @@ public final class SessionToken {
         }
         Map<String, Position> seen = new LinkedHashMap<>();
         for (int i = 1; i < parts.length; i += 3) {
-            Matcher history = HISTORY.matcher(parts[i + 1]);
-            Matcher offset = OFFSET.matcher(parts[i + 2]);
-            if (!history.matches() || !offset.matches()) {
+            if (!isNumber(parts[i + 1], 40, 40, true) || !isNumber(parts[i + 2], 1, 18, false)) {
                 throw malformed("names a history of 40 hexadecimal digits and an offset");
             }
             seen.put(
@@ -49,6 +43,17 @@ public final class SessionToken {
                     new Position(parts[i + 1], Long.parseLong(parts[i + 2])));
         }
         return new SessionToken(seen);
+    }
+
+    /** Faster than a regular expression, which matters since each web request parses a token. */
+    private static boolean isNumber(String text, int minDigits, int maxDigits, boolean hexadecimal) {
+        for (int i = 0; i < text.length(); i++) {
+            char c = text.charAt(i);
+            if ((c < '0' || c > '9') && (!hexadecimal || c < 'a' || c > 'f')) {
+                return false;
+            }
+        }
+        return text.length() >= minDigits && text.length() <= maxDigits;
     }
 
     private static IllegalArgumentException malformed(String expected) {

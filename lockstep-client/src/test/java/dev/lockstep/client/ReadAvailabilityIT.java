@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import org.assertj.core.api.InstanceOfAssertFactories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -251,9 +252,13 @@ class ReadAvailabilityIT {
             SessionToken token = first.token();
             SessionToken ofEarlierRelease = SessionToken.parse(token.toString().replaceFirst("~slots-f{16}.*", ""));
             assertThat(ofEarlierRelease.seen()).hasSize(1);
+            assertThat(first.floors())
+                    .extracting("byShard", InstanceOfAssertFactories.MAP)
+                    .hasSize(1);
 
             long infos = unused.calls("info");
             for (int i = 0; i < 500; i++) {
+                cache.newSession(first.token()).session().sync().get("a");
                 token = write(cache, token);
                 ofEarlierRelease = write(cache, ofEarlierRelease);
             }

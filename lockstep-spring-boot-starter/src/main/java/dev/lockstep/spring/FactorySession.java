@@ -26,7 +26,7 @@ final class FactorySession {
 
     FactorySession(LockstepConnectionFactory factory) {
         this.factory = factory;
-        this.servers = new SessionServers(factory);
+        this.servers = factory.sessionServers();
         this.session = factory.lockstep().newJoinedSession();
     }
 

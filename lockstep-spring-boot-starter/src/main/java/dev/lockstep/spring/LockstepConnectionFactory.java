@@ -52,6 +52,7 @@ public class LockstepConnectionFactory extends FactorySettings {
     private final FirstContact contact;
     private final ClusterFactory foundCluster;
     private final Provider ofBytes;
+    private final SessionServers sessionServers;
     private volatile @Nullable StatefulRedisConnection<ByteBuffer, ByteBuffer> reactive;
     private volatile @Nullable KeyCommandListener keyCommandListener;
 
@@ -78,6 +79,7 @@ public class LockstepConnectionFactory extends FactorySettings {
         this.contact = new FirstContact(lockstep);
         this.foundCluster = new ClusterFactory(deployment, plain);
         this.ofBytes = new Provider(ByteArrayCodec.INSTANCE);
+        this.sessionServers = new SessionServers(this);
     }
 
     /** A call that waits in the server may take as long as with Lettuce. */
@@ -98,6 +100,10 @@ public class LockstepConnectionFactory extends FactorySettings {
 
     Deployment deployment() {
         return deployment;
+    }
+
+    SessionServers sessionServers() {
+        return sessionServers;
     }
 
     FirstContact contact() {

@@ -19,11 +19,11 @@ record SessionFactories(@Nullable SessionServers main, List<SessionServers> othe
         List<SessionServers> others = new ArrayList<>();
         for (String name : beans.getBeanNamesForType(RedisConnectionFactory.class)) {
             if (beans.getSingleton(name) instanceof LockstepConnectionFactory other && other != main) {
-                others.add(new SessionServers(other));
+                others.add(other.sessionServers());
             }
         }
         return new SessionFactories(
-                main instanceof LockstepConnectionFactory own ? new SessionServers(own) : null, others);
+                main instanceof LockstepConnectionFactory own ? own.sessionServers() : null, others);
     }
 
     /** Null if the part belongs to none of them, as far as they know. */

@@ -81,6 +81,11 @@ public final class Floors {
         return floor != null ? floor : byShard.computeIfAbsent(shard, its -> its.watch(new Floor(this, its)));
     }
 
+    /** Null if the session has not used the shard. Unlike {@link #of}, this registers nothing there. */
+    public @Nullable Floor find(ShardHistory shard) {
+        return byShard.get(shard);
+    }
+
     /** Notes that the primary executed a write at this mark; null if the server is no longer the primary. */
     public void wrote(KeyBuckets keys, @Nullable Mark mark, ShardHistory shard) {
         if (!written) { // all callers share this field, and each write to it costs a fence

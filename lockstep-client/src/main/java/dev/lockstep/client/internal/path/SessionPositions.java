@@ -39,15 +39,20 @@ public record SessionPositions(ClientCore core, Floors floors, int slotVersion) 
      */
     public Map<String, Position> seen() {
         Map<String, Position> seen = new LinkedHashMap<>();
-        Position ofUnseenShard = null;
+        Lineage ofUnseenShard = null;
         boolean complete = true;
         for (ShardRoute shard : core.routes.all()) {
             if (shard.history.isAbsent()) {
                 continue;
             }
+            Floor floor = floors.find(shard.history);
+            Lineage lineage = shard.history.lineageForReads();
+            if (floor == null) {
+                ofUnseenShard = lineage == null ? ofUnseenShard : lineage;
+                continue;
+            }
             // The label comes first, since the position must cover what came with the label's slots.
             String label = core.routes.label(shard);
-            Floor floor = floors.of(shard.history);
             boolean mayWait = !core.routes.sharded() || floor.hasUsedPrimary();
             if (mayWait) {
                 awaitFloor(shard, floor);
@@ -64,15 +69,14 @@ public record SessionPositions(ClientCore core, Floors floors, int slotVersion) 
                 position = shard.history.further(position, arrived);
             }
             complete &= sufficient;
-            Lineage lineage = shard.history.lineageForReads();
             if (position != null) {
                 seen.put(sufficient ? label : SlotLabels.unmatched(position), position);
             } else if (lineage != null) {
-                ofUnseenShard = new Position(lineage.history(), 0);
+                ofUnseenShard = lineage;
             }
         }
         if (complete && ofUnseenShard != null && core.routes.sharded() && core.routes.slotVersion() == slotVersion) {
-            seen.put(SlotLabels.OTHERS_UNSEEN, ofUnseenShard);
+            seen.put(SlotLabels.OTHERS_UNSEEN, new Position(ofUnseenShard.history(), 0));
         }
         return seen;
     }
@@ -124,14 +128,15 @@ public record SessionPositions(ClientCore core, Floors floors, int slotVersion) 
             // Without a topology, the client cannot tell what has survived
             core.environment.topology().awaitPrimary();
         }
-        Map<ShardRoute, String> labels = new LinkedHashMap<>();
-        routes.all().forEach(shard -> labels.put(shard, routes.label(shard)));
+        List<ShardRoute> shards = routes.all();
+        List<String> labels = shards.stream().map(routes::label).toList();
         Map<String, Position> foreign = new LinkedHashMap<>(seen);
-        labels.values().forEach(foreign::remove);
+        labels.forEach(foreign::remove);
         boolean othersUnseen = foreign.remove(SlotLabels.OTHERS_UNSEEN) != null && foreign.isEmpty();
         List<ShardRoute> unmatched = new ArrayList<>();
-        labels.forEach((shard, label) -> {
-            Position position = seen.get(label);
+        for (int i = 0; i < shards.size(); i++) {
+            ShardRoute shard = shards.get(i);
+            Position position = seen.get(labels.get(i));
             if (shard.history.isAbsent()) {
                 floors.of(shard.history).raise(KeyBuckets.ALL, shard.primary.now()); // a near cache must read again
             } else if (position != null) {
@@ -140,7 +145,7 @@ public record SessionPositions(ClientCore core, Floors floors, int slotVersion) 
                 floors.of(shard.history).deferTokenCheck(true, core.now());
                 unmatched.add(shard);
             }
-        });
+        }
         if (!unmatched.isEmpty()) {
             foreign.values().forEach(position -> watchOrReport(position, unmatched));
         }
