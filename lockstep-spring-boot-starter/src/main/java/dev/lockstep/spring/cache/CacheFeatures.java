@@ -80,7 +80,9 @@ final class CacheFeatures implements AutoCloseable {
                 any -> new Servers(
                         new Outages(factory, readTimeout),
                         new SharedLoads(new LoadClaims(
-                                withReadTimeout(factory.lockstep().primary()), UUID.randomUUID()))));
+                                factory.lockstep(),
+                                withReadTimeout(factory.lockstep().primary()),
+                                UUID.randomUUID()))));
         return new LockstepCache.Common(
                 factory, parts.writer(), parts.statistics(), parts.clearing(), shared.outages(), shared.loads());
     }

@@ -1,5 +1,6 @@
 package dev.lockstep.spring.cache;
 
+import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.View;
 import io.lettuce.core.SetArgs;
 import io.lettuce.core.api.async.RedisAsyncCommands;
@@ -7,6 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
@@ -29,12 +31,14 @@ final class LoadClaims {
     private static final long FIRST_PAUSE_MILLIS = 2;
     private static final long LONGEST_PAUSE_MILLIS = 50;
 
+    private final Lockstep lockstep;
     private final RedisAsyncCommands<byte[], byte[]> redis;
     private final String process;
     private final AtomicLong claims = new AtomicLong();
 
     /** @param view of the primary: a replica may not have what another process has just written */
-    LoadClaims(View<?, ?> view, UUID process) {
+    LoadClaims(Lockstep lockstep, View<?, ?> view, UUID process) {
+        this.lockstep = lockstep;
         this.redis = view.bytes().async();
         this.process = process.toString();
     }
@@ -65,21 +69,27 @@ final class LoadClaims {
 
         /** If Redis does not answer, the caller loads without a claim. */
         private void attempt(long pauseMillis) {
-            redis.set(place, name, SetArgs.Builder.nx().px(LIFE_MILLIS)).whenComplete((done, failure) -> {
+            CompletionStage<String> claimed =
+                    redis.set(place, name, SetArgs.Builder.nx().px(LIFE_MILLIS));
+            // The read must run after the claim, or it could miss the value of the previous holder.
+            CompletionStage<byte[]> pipelined =
+                    pauseMillis == FIRST_PAUSE_MILLIS && isSingleServer() ? redis.get(key) : null;
+            claimed.whenComplete((done, failure) -> {
                 if (failure != null) {
                     settled.complete(this);
                 } else if (done != null) {
                     renewLater(RENEWALS);
-                    look(() -> settled.complete(this));
+                    look(pipelined == null ? redis.get(key) : pipelined, () -> settled.complete(this));
                 } else {
-                    later(pauseMillis, () -> look(() -> attempt(Math.min(LONGEST_PAUSE_MILLIS, pauseMillis * 2))));
+                    long nextPause = Math.min(LONGEST_PAUSE_MILLIS, pauseMillis * 2);
+                    later(pauseMillis, () -> look(redis.get(key), () -> attempt(nextPause)));
                 }
             });
         }
 
         /** The value may have come since the caller missed it. */
-        private void look(Runnable otherwise) {
-            redis.get(key).whenComplete((value, failure) -> {
+        private void look(CompletionStage<byte[]> read, Runnable otherwise) {
+            read.whenComplete((value, failure) -> {
                 if (value == null || !isValue.test(value)) {
                     otherwise.run();
                 } else {
@@ -117,6 +127,11 @@ final class LoadClaims {
         Claim claim = new Claim(key, isValue);
         claim.attempt(FIRST_PAUSE_MILLIS);
         return claim.settled;
+    }
+
+    /** Whether commands on different keys run in order. An endpoint that limits the promises may be a proxy over shards. */
+    private boolean isSingleServer() {
+        return !lockstep.isCluster() && lockstep.topology().unkeptPromises().isEmpty();
     }
 
     private static void later(long millis, Runnable task) {

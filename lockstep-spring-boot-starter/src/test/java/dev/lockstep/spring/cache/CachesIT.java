@@ -249,6 +249,22 @@ class CachesIT {
         }));
     }
 
+    @Test
+    void aSynchronizedMissSendsSixCommands() {
+        try (LocalDeployment own = LocalRedis.standalone().start()) {
+            shop("spring.data.redis.port=" + own.primary().port()).run(application -> {
+                application.getBean(Products.class).priceOnce("apple");
+                await().until(() -> own.primary().calls("del") == 1);
+                assertThat(own.primary().calls("get"))
+                        .as("the value twice, and the claim")
+                        .isEqualTo(3);
+                assertThat(own.primary().calls("set"))
+                        .as("the claim and the value")
+                        .isEqualTo(2);
+            });
+        }
+    }
+
     private static Collection<String> together(List<Callable<String>> calls) throws Exception {
         ExecutorService threads = Executors.newFixedThreadPool(calls.size());
         try {
