@@ -109,10 +109,11 @@ final class ConnectionChecks {
      * Whether this connection has read only what others would read, too. Ask after the load, since a transaction may write at any time.
      *
      * @param older whether it was in use before the check of the locks
+     * @param forbidsDirtyReads whether the server has just said so, which saves the driver's query
      */
-    boolean showsCommitted(Connection connection, boolean older) throws SQLException {
+    boolean showsCommitted(Connection connection, boolean older, boolean forbidsDirtyReads) throws SQLException {
         if (!older || connection.getAutoCommit()) {
-            return connection.getTransactionIsolation() != Connection.TRANSACTION_READ_UNCOMMITTED;
+            return forbidsDirtyReads || connection.getTransactionIsolation() != Connection.TRANSACTION_READ_UNCOMMITTED;
         }
         String question = database(connection).showsOthersTheSame(connection.getMetaData());
         return question != null && Sql.is(connection, question);

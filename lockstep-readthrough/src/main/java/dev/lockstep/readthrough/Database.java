@@ -131,6 +131,15 @@ enum Database {
         return this == POSTGRESQL ? "current_setting('default_transaction_read_only') = 'on'" : onlyReads();
     }
 
+    /** An expression in SQL that is true only above READ UNCOMMITTED. Always false where only the driver is asked. */
+    String forbidsDirtyReads() {
+        return switch (this) {
+            case POSTGRESQL -> "current_setting('transaction_isolation') <> 'read uncommitted'";
+            case MYSQL -> "@@session.transaction_isolation <> 'READ-UNCOMMITTED'";
+            case MARIADB, H2 -> "false";
+        };
+    }
+
     boolean isMysql() {
         return this == MYSQL || this == MARIADB;
     }

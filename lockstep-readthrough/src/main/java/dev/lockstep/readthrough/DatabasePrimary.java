@@ -17,7 +17,8 @@ final class DatabasePrimary {
     /** A proxy that sends a fifth of the statements to replicas passes this many probes once in 1,000 times. */
     private static final int PROBES = 32;
 
-    private record Answer(String server, boolean onlyReads) {}
+    /** @param forbidsDirtyReads false also if that is not known */
+    record Answer(String server, boolean onlyReads, boolean forbidsDirtyReads) {}
 
     final KnownPrimary known;
     final PrimarySearch.Failures failedSearches;
@@ -33,8 +34,9 @@ final class DatabasePrimary {
         this.known = known;
         failedSearches = new PrimarySearch.Failures(known);
         Database database = known.database;
-        asWrite = "select " + database.server() + ", " + database.refusesWrites();
-        asRead = "select " + database.server() + ", " + database.mayRefuseWrites();
+        asWrite = "select " + database.server() + ", " + database.refusesWrites() + ", false";
+        asRead =
+                "select " + database.server() + ", " + database.mayRefuseWrites() + ", " + database.forbidsDirtyReads();
     }
 
     /** Looks for a proxy that chooses a server for each statement, before a load can pass its check by luck. */
@@ -87,9 +89,16 @@ final class DatabasePrimary {
         return judge(ask(load, asRead), writes);
     }
 
+    Answer askAsRead(Connection connection) throws SQLException {
+        return ask(connection, asRead);
+    }
+
     /** Where the reads of a connection go, as it is now. */
     Origin origin(Connection connection) throws SQLException {
-        Answer reads = ask(connection, asRead);
+        return origin(connection, askAsRead(connection));
+    }
+
+    Origin origin(Connection connection, Answer reads) throws SQLException {
         return isPrimary(reads)
                 ? new Origin(Origin.Kind.PRIMARY, reads.server)
                 : judge(reads, ask(connection, asWrite));
@@ -132,7 +141,7 @@ final class DatabasePrimary {
         try (PreparedStatement statement = connection.prepareStatement(query);
                 ResultSet row = statement.executeQuery()) {
             row.next();
-            return new Answer(row.getString(1), row.getBoolean(2));
+            return new Answer(row.getString(1), row.getBoolean(2), row.getBoolean(3));
         }
     }
 }

@@ -214,8 +214,11 @@ public final class PrimaryCheck {
     public boolean mayKeep(Connection connection, boolean older) {
         try {
             DatabasePrimary primary = checks.primary(connection);
+            boolean forbidsDirtyReads = false;
             if (!pinned) {
-                Origin origin = primary.origin(connection);
+                DatabasePrimary.Answer answer = primary.askAsRead(connection);
+                forbidsDirtyReads = answer.forbidsDirtyReads();
+                Origin origin = primary.origin(connection, answer);
                 note(origin);
                 // A successor may have answered before its promotion.
                 unsure |= unproven && origin.kind() == Origin.Kind.SUCCESSOR;
@@ -226,7 +229,7 @@ public final class PrimaryCheck {
                 }
             }
             return outcome() == Outcome.PRIMARY
-                    && checks.showsCommitted(connection, older && !hasOnlyReadSinceIdle(connection));
+                    && checks.showsCommitted(connection, older && !hasOnlyReadSinceIdle(connection), forbidsDirtyReads);
         } catch (SQLException e) {
             unsure |= unproven;
             return false;

@@ -137,6 +137,18 @@ class DatabaseCacheIT {
     }
 
     @Test
+    void aLoadThatAllowsDirtyReadsIsNotKept() throws Exception {
+        TransactionTemplate load = new TransactionTemplate(shop.getBean(PlatformTransactionManager.class));
+        load.setIsolationLevel(TransactionDefinition.ISOLATION_READ_UNCOMMITTED);
+        prices.after(id, () -> load.execute(status -> -prices.loadDirectly(id)));
+
+        load.setIsolationLevel(TransactionDefinition.ISOLATION_READ_COMMITTED);
+        assertThat(prices.after(id, () -> load.execute(status -> prices.loadDirectly(id))))
+                .isPositive();
+        assertThat(prices.after(id, () -> 0)).isPositive();
+    }
+
+    @Test
     void itsMetersAreAsReleased() throws IOException {
         Released.hasMeters("database-meters", shop);
     }
