@@ -57,7 +57,9 @@ final class ElementHasher {
 
     /** Completes the element, and passes it on. */
     void end(Part part) {
-        name.finish();
+        if (!positioned) {
+            name.finish();
+        }
         body.finish();
         elements.add(part, positioned ? 0 : name.high(), positioned ? position : name.low(), body.high(), body.low());
         name.reset();

@@ -73,9 +73,12 @@ final class KeyReading<E extends ElementSink> {
     List<ReadCommand> next(ServerTraits traits, Allowance allowed) {
         if (type == null) {
             relative = !traits.absoluteExpiry();
-            return List.of(
-                    ReadCommand.of((text, depth, index) -> type = ReadConnection.text(text), "TYPE", key),
-                    ReadCommand.of(number(reply -> expiry = reply), relative ? "PTTL" : "PEXPIRETIME", key));
+            ReadCommand ofType = ReadCommand.of((text, depth, index) -> type = ReadConnection.text(text), "TYPE", key);
+            return withValue
+                    ? List.of(
+                            ofType,
+                            ReadCommand.of(number(reply -> expiry = reply), relative ? "PTTL" : "PEXPIRETIME", key))
+                    : List.of(ofType);
         }
         if (!withValue || isAbsent() || unreadable) {
             return List.of();
@@ -158,7 +161,7 @@ final class KeyReading<E extends ElementSink> {
 
     /** Whether the server's clock must be read before and after the next commands. */
     boolean wantsClock() {
-        return type == null;
+        return withValue && type == null;
     }
 
     /** What the server's clock said in milliseconds, before and after it was asked for the expiry. */

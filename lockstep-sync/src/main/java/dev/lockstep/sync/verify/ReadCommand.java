@@ -1,53 +1,56 @@
 package dev.lockstep.sync.verify;
 
-import dev.lockstep.topology.internal.Keyword;
-import io.lettuce.core.codec.ByteArrayCodec;
-import io.lettuce.core.protocol.Command;
-import io.lettuce.core.protocol.CommandArgs;
+import dev.lockstep.sync.internal.command.RespBytes;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
-import java.util.concurrent.CancellationException;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /** One command to a server, and its outcome. Its reply goes piece by piece to the caller's {@link StreamedReply.Tokens}. */
-final class ReadCommand extends Command<byte[], byte[], Void> {
+final class ReadCommand {
 
-    /** The accessor implements {@code name()}, which is abstract in Lettuce 6.3 and 6.4. */
-    @SuppressWarnings("deprecation")
+    private static final byte[] NO_PREFIX = {};
+
     /** What a command with a short reply counts for. */
     private static final long SHORT = 64;
 
+    private final StreamedReply.Tokens tokens;
     private final boolean optional;
+    private final Object[] words;
     private long expectedBytes = SHORT;
-    private @Nullable Runnable end;
-    private @Nullable Throwable lost;
+    private @Nullable String refusal;
 
-    private ReadCommand(Keyword name, StreamedReply.Tokens tokens, CommandArgs<byte[], byte[]> args, boolean optional) {
-        super(name, new StreamedReply(tokens), args);
+    private ReadCommand(StreamedReply.Tokens tokens, boolean optional, Object[] words) {
+        this.tokens = tokens;
         this.optional = optional;
+        this.words = words;
     }
 
     /** @param words the name, then the arguments: texts, bytes or integers */
     static ReadCommand of(StreamedReply.Tokens tokens, Object... words) {
-        return make(tokens, false, words);
+        return new ReadCommand(tokens, false, words);
     }
 
     /** As {@link #of}, for an optional command that a server may lack or refuse. */
     static ReadCommand ifAllowed(StreamedReply.Tokens tokens, Object... words) {
-        return make(tokens, true, words);
+        return new ReadCommand(tokens, true, words);
     }
 
-    private static ReadCommand make(StreamedReply.Tokens tokens, boolean optional, Object... words) {
-        CommandArgs<byte[], byte[]> args = new CommandArgs<>(ByteArrayCodec.INSTANCE);
-        for (int i = 1; i < words.length; i++) {
-            if (words[i] instanceof byte[] bytes) {
-                args.addKey(bytes);
-            } else if (words[i] instanceof Number number) {
-                args.add(number.longValue());
+    void writeTo(RespBytes out) {
+        out.header('*', words.length);
+        for (Object word : words) {
+            if (word instanceof Long number && number >= 0) {
+                out.bulk(NO_PREFIX, number);
             } else {
-                args.add(words[i].toString());
+                byte[] bytes =
+                        word instanceof byte[] given ? given : word.toString().getBytes(StandardCharsets.UTF_8);
+                out.bulk(bytes, 0, bytes.length);
             }
         }
-        return new ReadCommand(new Keyword(words[0].toString()), tokens, args, optional);
+    }
+
+    StreamedReply.Tokens tokens() {
+        return tokens;
     }
 
     boolean isOptional() {
@@ -79,56 +82,18 @@ final class ReadCommand extends Command<byte[], byte[], Void> {
         return bytes;
     }
 
-    /** Runs the action when the command ends, successfully or not. */
-    void ends(Runnable action) {
-        end = action;
+    void refused(String error) {
+        refusal = error;
     }
 
     /** The server's error reply; null if it sent another reply, or none. */
     @Nullable
     String refusal() {
-        return getOutput().hasError() ? getOutput().getError() : null;
-    }
-
-    /** Why no answer came; null if one did. */
-    @Nullable
-    Throwable loss() {
-        return lost;
+        return refusal;
     }
 
     /** The command's name in lower case, as ACL rules spell it. */
     String commandName() {
-        return getType().toString();
-    }
-
-    @Override
-    public void complete() {
-        super.complete();
-        ended();
-    }
-
-    @Override
-    public boolean completeExceptionally(Throwable failure) {
-        lost = failure;
-        boolean done = super.completeExceptionally(failure);
-        ended();
-        return done;
-    }
-
-    @Override
-    public void cancel() {
-        super.cancel();
-        if (lost == null) {
-            lost = new CancellationException("the connection was closed");
-        }
-        ended();
-    }
-
-    private void ended() {
-        Runnable action = end;
-        end = null;
-        if (action != null) {
-            action.run();
-        }
+        return words[0].toString().toLowerCase(Locale.ROOT);
     }
 }

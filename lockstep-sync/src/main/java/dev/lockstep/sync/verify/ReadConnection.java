@@ -1,25 +1,29 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.command.RespBytes;
 import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.server.NoTouch;
+import dev.lockstep.sync.internal.server.ServerLink;
+import dev.lockstep.sync.internal.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.ServerVersion;
-import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisException;
-import io.lettuce.core.RedisURI;
-import io.lettuce.core.api.StatefulRedisConnection;
-import io.lettuce.core.codec.ByteArrayCodec;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.EventLoopGroup;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -34,7 +38,8 @@ final class ReadConnection implements AutoCloseable {
     static final String CLIENT_NAME = "lockstep-verify";
 
     private final NodeAddress address;
-    private final StatefulRedisConnection<byte[], byte[]> connection;
+    private final ServerLink link;
+    private final Replies replies;
     private final Duration patience;
     private final LongSupplier clock;
     private final AtomicBoolean closed = new AtomicBoolean();
@@ -44,12 +49,10 @@ final class ReadConnection implements AutoCloseable {
     private ServerTraits traits = new ServerTraits(false, false, false, false, false);
 
     private ReadConnection(
-            NodeAddress address,
-            StatefulRedisConnection<byte[], byte[]> connection,
-            Duration patience,
-            LongSupplier clock) {
+            NodeAddress address, ServerLink link, Replies replies, Duration patience, LongSupplier clock) {
         this.address = address;
-        this.connection = connection;
+        this.link = link;
+        this.replies = replies;
         this.patience = patience;
         this.clock = clock;
         this.heardAt = clock.getAsLong();
@@ -61,27 +64,46 @@ final class ReadConnection implements AutoCloseable {
      * @throws RedisException if it cannot be reached, does not answer in time, or refuses
      */
     static ReadConnection open(
-            RedisClient client, Deployment deployment, NodeAddress address, int database, LongSupplier clock)
+            EventLoopGroup loops, Deployment deployment, NodeAddress address, int database, LongSupplier clock)
             throws InterruptedException {
-        RedisURI uri = deployment.dataNode(address);
-        uri.setDatabase(database);
-        if (uri.getClientName() == null) {
-            uri.setClientName(CLIENT_NAME);
+        Replies replies = new Replies();
+        ServerLink link = connect(loops, deployment, address, replies);
+        link.stream(replies::read);
+        ReadConnection node =
+                new ReadConnection(address, link, replies, deployment.timeout().dividedBy(3), clock);
+        if (database != 0) {
+            node.select(database);
         }
-        CompletableFuture<StatefulRedisConnection<byte[], byte[]>> opening =
-                client.connectAsync(ByteArrayCodec.INSTANCE, uri).toCompletableFuture();
+        node.identify();
+        return node;
+    }
+
+    private static ServerLink connect(EventLoopGroup loops, Deployment deployment, NodeAddress address, Replies replies)
+            throws InterruptedException {
+        String name = Objects.requireNonNullElse(deployment.dataNode(address).getClientName(), CLIENT_NAME);
+        CompletableFuture<ServerLink> opening;
         try {
-            Duration bound = deployment.connectTimeout().multipliedBy(2);
-            ReadConnection node = new ReadConnection(
-                    address,
-                    opening.get(bound.toMillis(), TimeUnit.MILLISECONDS),
-                    deployment.timeout().dividedBy(3),
-                    clock);
-            node.identify();
-            return node;
-        } catch (ExecutionException | TimeoutException e) {
-            opening.thenAccept(StatefulRedisConnection::closeAsync);
+            opening = new ServerLinkOpener(deployment).open(loops, address, name, replies);
+        } catch (OperatorNeededException e) { // the certificates may be in the middle of a renewal
+            throw new RedisException(e.getMessage(), e);
+        }
+        try {
+            return opening.get(2 * deployment.connectTimeout().toMillis(), TimeUnit.MILLISECONDS);
+        } catch (ExecutionException e) {
+            throw new RedisException(Causes.rootText(e), e);
+        } catch (TimeoutException e) {
             throw new RedisException("no connection to " + address + ": " + Causes.rootText(e), e);
+        } finally {
+            opening.cancel(false); // the opener closes a link that comes too late
+        }
+    }
+
+    private void select(int database) throws InterruptedException {
+        ReadCommand select = ReadCommand.of((text, depth, index) -> {}, "SELECT", database);
+        ask(List.of(select));
+        if (select.refusal() != null) {
+            close();
+            throw new RedisException("no connection to " + address + ": " + select.refusal());
         }
     }
 
@@ -135,7 +157,7 @@ final class ReadConnection implements AutoCloseable {
 
     static byte[] copy(ByteBuffer bytes) {
         byte[] copy = new byte[bytes.remaining()];
-        bytes.duplicate().get(copy);
+        bytes.get(bytes.position(), copy);
         return copy;
     }
 
@@ -158,7 +180,7 @@ final class ReadConnection implements AutoCloseable {
     }
 
     boolean isOpen() {
-        return !closed.get() && connection.isOpen();
+        return !closed.get() && !link.isLost();
     }
 
     /**
@@ -174,30 +196,89 @@ final class ReadConnection implements AutoCloseable {
 
     /** Sends commands together, at least one. */
     Sent send(List<ReadCommand> commands) {
+        RespBytes encoded = new RespBytes();
+        for (ReadCommand command : commands) {
+            command.writeTo(encoded);
+        }
+        ByteBuf requests = link.buffer(encoded.length());
+        encoded.moveTo(requests);
         Sent sent = new Sent(commands);
-        Runnable ended = sent::oneEnded;
-        commands.forEach(command -> command.ends(ended));
-        connection.dispatch(commands);
+        synchronized (replies) { // the queue must have the order of the writes
+            replies.expect(sent);
+            link.send(requests, 0, none -> {});
+        }
         return sent;
+    }
+
+    /** Passes the link's input to the commands that wait for it. Apart from {@link #expect}, it runs on the link's event loop. */
+    private static final class Replies implements ServerLink.Listener {
+        private final StreamedReply reply = new StreamedReply();
+        private final Queue<Sent> unanswered = new ConcurrentLinkedQueue<>();
+        private @Nullable String loss;
+
+        synchronized void expect(Sent sent) {
+            if (loss == null) {
+                unanswered.add(sent);
+            } else {
+                sent.fail(loss);
+            }
+        }
+
+        void read(ByteBuf in) {
+            try {
+                while (in.isReadable() || reply.hasInput()) {
+                    Sent first = unanswered.peek();
+                    if (first == null) {
+                        throw new IllegalStateException("it sent a reply without a request");
+                    }
+                    if (!first.read(in, reply)) {
+                        return;
+                    }
+                    unanswered.remove();
+                }
+            } catch (RuntimeException | Error e) {
+                lost(Causes.rootText(e)); // at once, since more input can arrive before the link has closed
+                throw e;
+            }
+        }
+
+        @Override
+        public synchronized void lost(String why) {
+            loss = why;
+            reply.release();
+            unanswered.forEach(sent -> sent.fail(why));
+            unanswered.clear();
+        }
     }
 
     /** Commands that are on their way. */
     final class Sent {
         private final List<ReadCommand> commands;
-        private final CountDownLatch open;
+        private final CountDownLatch open = new CountDownLatch(1);
         private final long sentAt = clock.getAsLong();
+        private int answered;
+        private @Nullable String loss;
 
         private Sent(List<ReadCommand> commands) {
             this.commands = commands;
-            this.open = new CountDownLatch(commands.size());
         }
 
-        private void oneEnded() {
-            if (open.getCount() == 1) {
-                long now = clock.getAsLong();
-                heardAt = now;
-                roundTrip = Math.min(roundTrip, now - sentAt);
+        /** Returns whether all are answered now. */
+        private boolean read(ByteBuf in, StreamedReply reply) {
+            for (; answered < commands.size(); answered++) {
+                if (!reply.read(in, commands.get(answered))) {
+                    return false;
+                }
             }
+            long now = clock.getAsLong();
+            heardAt = now;
+            roundTrip = Math.min(roundTrip, now - sentAt);
+            open.countDown();
+            return true;
+        }
+
+        private void fail(String why) {
+            loss = why;
             open.countDown();
         }
 
@@ -219,13 +300,9 @@ final class ReadConnection implements AutoCloseable {
                     throw new RedisException(address + " did not answer within " + patience.toMillis() + " ms");
                 }
             }
-            for (ReadCommand ask : commands) {
-                Throwable loss = ask.loss();
-                if (loss != null) {
-                    close();
-                    throw new RedisException(
-                            "the connection to " + address + " was lost: " + Causes.rootText(loss), loss);
-                }
+            if (loss != null) {
+                close();
+                throw new RedisException("the connection to " + address + " was lost: " + loss);
             }
         }
 
@@ -239,7 +316,7 @@ final class ReadConnection implements AutoCloseable {
     @Override
     public void close() {
         if (closed.compareAndSet(false, true)) {
-            CompletableFuture<Void> unused = connection.closeAsync();
+            link.close();
         }
     }
 }

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.internal.server.Distance;
+import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
@@ -9,10 +10,9 @@ import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.KeySlot;
-import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisException;
-import io.lettuce.core.protocol.ProtocolVersion;
 import io.lettuce.core.resource.ClientResources;
+import io.netty.channel.EventLoopGroup;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -20,7 +20,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -42,7 +41,8 @@ final class Side implements AutoCloseable {
     private final String name;
     private final Deployment deployment;
     private final LongSupplier clock;
-    private final RedisClient client;
+    /** These decode and hash every value. Each serves some connections, and starts with its first. */
+    private final EventLoopGroup loops;
     /** Null for a single replica that is read directly: it has neither shards nor failovers. */
     private final @Nullable TopologyWatcher watcher;
 
@@ -51,16 +51,12 @@ final class Side implements AutoCloseable {
     private final AtomicInteger readings = new AtomicInteger();
     private boolean closed;
 
-    private Side(
-            String name,
-            Deployment deployment,
-            LongSupplier clock,
-            RedisClient client,
-            @Nullable TopologyWatcher watcher) {
+    private Side(String name, Deployment deployment, LongSupplier clock, @Nullable TopologyWatcher watcher) {
         this.name = name;
         this.deployment = deployment;
         this.clock = clock;
-        this.client = client;
+        this.loops = ServerLinkOpener.loops(
+                "lockstep-verify-" + name, Runtime.getRuntime().availableProcessors());
         this.watcher = watcher;
     }
 
@@ -73,32 +69,29 @@ final class Side implements AutoCloseable {
     static Side open(String name, Deployment given, ClientResources resources, LongSupplier clock)
             throws InterruptedException {
         Deployment deployment = Distance.allowedFor(given);
-        RedisClient client = RedisClient.create(resources);
-        client.setOptions(deployment
-                .clientOptions()
-                .mutate()
-                .protocolVersion(ProtocolVersion.RESP2)
-                .build());
         try {
-            return new Side(name, deployment, clock, client, TopologyWatcher.open(deployment, resources, clock));
+            return new Side(name, deployment, clock, TopologyWatcher.open(deployment, resources, clock));
         } catch (TopologyException e) {
             if (deployment.mode() == Deployment.Mode.STANDALONE && e.kind() == TopologyException.Kind.NO_PRIMARY) {
-                Side replica = new Side(name, deployment, clock, client, null);
-                if (replica.isReachable()) {
+                Side replica = new Side(name, deployment, clock, null);
+                if (replica.connectOrClose()) {
                     return replica;
                 }
             }
-            shutDown(client);
             throw e;
         }
     }
 
-    private boolean isReachable() throws InterruptedException {
+    private boolean connectOrClose() throws InterruptedException {
         try {
             node(deployment.seeds().get(0), 0);
             return true;
         } catch (RedisException e) {
+            close();
             return false;
+        } catch (RuntimeException | InterruptedException e) {
+            close();
+            throw e;
         }
     }
 
@@ -251,7 +244,7 @@ final class Side implements AutoCloseable {
             if (closed) {
                 throw new RedisException("the comparison has ended");
             }
-            ReadConnection made = ReadConnection.open(client, deployment, address, database, clock);
+            ReadConnection made = ReadConnection.open(loops, deployment, address, database, clock);
             nodes.put(place, made);
             return made;
         }
@@ -282,13 +275,7 @@ final class Side implements AutoCloseable {
         if (watcher != null) {
             watcher.close();
         }
-        shutDown(client);
-    }
-
-    private static void shutDown(RedisClient client) {
-        CompletableFuture<Void> unused = client.shutdownAsync(0, 0, TimeUnit.MILLISECONDS)
-                .orTimeout(2, TimeUnit.SECONDS)
-                .exceptionally(e -> null);
+        loops.shutdownGracefully(0, 1, TimeUnit.SECONDS).awaitUninterruptibly(2, TimeUnit.SECONDS);
     }
 
     /** The deployment, its password masked. */

@@ -1,13 +1,15 @@
 package dev.lockstep.sync.verify;
 
-import io.lettuce.core.codec.ByteArrayCodec;
-import io.lettuce.core.output.CommandOutput;
+import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** A reply that is passed on piece by piece as it arrives, and kept nowhere. For protocol version 2. */
-final class StreamedReply extends CommandOutput<byte[], byte[], Void> {
+/** Decodes the RESP2 replies of one connection, and passes each on piece by piece. Confined to the thread that reads the connection. */
+final class StreamedReply {
+    /* Unlike a link's own decoder it keeps no reply, and allocates nothing on the heap for an element. So neither a long array nor a
+     * large element needs room there. */
 
     /** Takes the pieces of a reply, on the thread that reads the connection. */
     interface Tokens {
@@ -28,36 +30,158 @@ final class StreamedReply extends CommandOutput<byte[], byte[], Void> {
     }
 
     private static final int OUTERMOST = 1;
+    private static final int WINDOW_BYTES = 8 << 10;
+    private static final int LINE_END = 2;
 
-    private final Tokens tokens;
+    /** A copy of the input, since each access to a {@link ByteBuf} costs several checks. */
+    private final byte[] window = new byte[WINDOW_BYTES];
+
+    private final ByteBuffer view = ByteBuffer.wrap(window);
+    private int from;
+    private int to;
+
+    /** The length of the string that comes next; -1 if a line does. */
+    private int announced = -1;
+
+    /** Collects a string that does not fit into the window. */
+    private @Nullable ByteBuf large;
+
     private int[] left = new int[4];
     private int[] sizes = new int[4];
     private int depth;
 
-    @SuppressWarnings("NullAway") // a reply that is kept nowhere has no value
-    StreamedReply(Tokens tokens) {
-        super(ByteArrayCodec.INSTANCE, null);
-        this.tokens = tokens;
-    }
-
-    @Override
-    public void set(@Nullable ByteBuffer bytes) {
-        tokens.text(bytes, depth, index());
-        taken();
-    }
-
-    @Override
-    public void set(long number) {
-        tokens.number(number, depth, index());
-        taken();
-    }
-
-    @Override
-    public void multi(int count) {
-        if (count < 0) {
-            set((ByteBuffer) null);
-            return;
+    /**
+     * Decodes more of a command's reply. Returns whether that is complete; if not, the input is used up.
+     *
+     * @throws IllegalStateException if the bytes are not a reply; only {@link #release} may follow
+     */
+    boolean read(ByteBuf in, ReadCommand command) {
+        while (true) {
+            if (announced < 0 ? line(command) : string(in, command.tokens())) {
+                if (depth == 0 && announced < 0) {
+                    return true;
+                }
+            } else if (in.isReadable()) {
+                refill(in);
+            } else {
+                return false;
+            }
         }
+    }
+
+    /** Whether it has taken input beyond the latest reply. */
+    boolean hasInput() {
+        return from < to;
+    }
+
+    /** Frees the buffer of a string that has arrived only in part. */
+    void release() {
+        if (large != null) {
+            large.release();
+            large = null;
+        }
+    }
+
+    private void refill(ByteBuf in) {
+        int kept = to - from;
+        require(kept < WINDOW_BYTES);
+        System.arraycopy(window, from, window, 0, kept);
+        int count = Math.min(in.readableBytes(), WINDOW_BYTES - kept);
+        in.readBytes(window, kept, count);
+        from = 0;
+        to = kept + count;
+    }
+
+    private boolean line(ReadCommand command) {
+        int start = from + 1;
+        int end = start;
+        while (end < to && window[end] != '\r') {
+            end++;
+        }
+        if (end + LINE_END > to) {
+            return false;
+        }
+        require(window[end + 1] == '\n');
+        byte type = window[from];
+        from = end + LINE_END;
+        Tokens tokens = command.tokens();
+        switch (type) {
+            case '+' -> text(tokens, view.limit(end).position(start));
+            case '-' -> {
+                command.refused(new String(window, start, end - start, StandardCharsets.UTF_8));
+                taken(tokens);
+            }
+            case ':' -> {
+                tokens.number(number(start, end), depth, index());
+                taken(tokens);
+            }
+            default -> {
+                long length = number(start, end);
+                require((type == '$' || type == '*') && length >= -1 && length <= Integer.MAX_VALUE - LINE_END);
+                if (length < 0) {
+                    text(tokens, null);
+                } else if (type == '$') {
+                    announced = (int) length;
+                } else {
+                    open(tokens, (int) length);
+                }
+            }
+        }
+        return true;
+    }
+
+    private long number(int start, int end) {
+        boolean negative = window[start] == '-';
+        int at = negative ? start + 1 : start;
+        long number = 0;
+        do {
+            int digit = window[at] - '0';
+            require(digit >= 0 && digit <= 9);
+            number = 10 * number + digit;
+        } while (++at < end);
+        return negative ? -number : number;
+    }
+
+    private boolean string(ByteBuf in, Tokens tokens) {
+        int bytes = announced + LINE_END;
+        if (bytes > to - from) {
+            return bytes > WINDOW_BYTES && largeString(in, tokens, bytes);
+        }
+        int end = from + announced;
+        require(window[end] == '\r' && window[end + 1] == '\n');
+        text(tokens, view.limit(end).position(from));
+        from += bytes;
+        return true;
+    }
+
+    private boolean largeString(ByteBuf in, Tokens tokens, int bytes) {
+        if (large == null) {
+            large = in.alloc().directBuffer(bytes).writeBytes(window, from, to - from);
+            from = to;
+        }
+        large.writeBytes(in, Math.min(in.readableBytes(), bytes - large.readableBytes()));
+        if (large.readableBytes() < bytes) {
+            return false;
+        }
+        require(large.getByte(announced) == '\r' && large.getByte(announced + 1) == '\n');
+        text(tokens, large.nioBuffer(0, announced));
+        release();
+        return true;
+    }
+
+    private static void require(boolean wellFormed) {
+        if (!wellFormed) {
+            throw new IllegalStateException("it sent something other than a reply in RESP2");
+        }
+    }
+
+    private void text(Tokens tokens, @Nullable ByteBuffer bytes) {
+        announced = -1;
+        tokens.text(bytes, depth, index());
+        taken(tokens);
+    }
+
+    private void open(Tokens tokens, int count) {
         depth++;
         if (depth == left.length) {
             left = Arrays.copyOf(left, 2 * depth);
@@ -65,21 +189,21 @@ final class StreamedReply extends CommandOutput<byte[], byte[], Void> {
         }
         left[depth] = count;
         sizes[depth] = count;
-        closeWhatIsFull();
+        closeWhatIsFull(tokens);
     }
 
     private int index() {
         return depth == 0 ? 0 : sizes[depth] - left[depth];
     }
 
-    private void taken() {
+    private void taken(Tokens tokens) {
         if (depth > 0) {
             left[depth]--;
-            closeWhatIsFull();
+            closeWhatIsFull(tokens);
         }
     }
 
-    private void closeWhatIsFull() {
+    private void closeWhatIsFull(Tokens tokens) {
         while (depth > 0 && left[depth] == 0) {
             depth--;
             if (depth >= OUTERMOST) {

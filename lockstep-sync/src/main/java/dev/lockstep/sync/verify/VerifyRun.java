@@ -41,8 +41,8 @@ final class VerifyRun implements AutoCloseable {
     /* Per database: every key of the source is read on both sides and compared by digests. Then the target is searched for keys
      * that the source does not have. Each key that seems to differ goes to the SuspectJudge, which alone gives verdicts. */
 
-    /** These decode and hash every value. Each serves some connections, and starts with its first. */
-    private static final int IO_THREADS = Math.max(2, Runtime.getRuntime().availableProcessors());
+    /** They serve only the topology watchers. */
+    private static final int IO_THREADS = 2;
 
     private final NetworkThreads network;
     private final Side source;

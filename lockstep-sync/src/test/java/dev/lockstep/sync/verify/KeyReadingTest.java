@@ -3,10 +3,11 @@ package dev.lockstep.sync.verify;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.internal.key.HashKey;
-import java.nio.ByteBuffer;
+import io.netty.buffer.Unpooled;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
 /** What is asked about one key, answered by hand: a real server cannot be made to return an element twice. */
@@ -45,19 +46,16 @@ class KeyReadingTest {
     }
 
     private static void answer(ReadCommand ask, Object reply) {
-        tell(ask, reply);
-        ask.complete();
+        assertThat(new StreamedReply().read(Unpooled.copiedBuffer(resp(reply), StandardCharsets.UTF_8), ask))
+                .isTrue();
     }
 
-    private static void tell(ReadCommand ask, Object reply) {
+    private static String resp(Object reply) {
         if (reply instanceof List<?> list) {
-            ask.getOutput().multi(list.size());
-            list.forEach(element -> tell(ask, element));
-        } else if (reply instanceof Long number) {
-            ask.getOutput().set(number);
-        } else {
-            ask.getOutput().set(ByteBuffer.wrap(reply.toString().getBytes(StandardCharsets.UTF_8)));
+            return "*" + list.size() + "\r\n"
+                    + list.stream().map(KeyReadingTest::resp).collect(Collectors.joining());
         }
+        return (reply instanceof Long ? ":" : "+") + reply + "\r\n";
     }
 
     @Test

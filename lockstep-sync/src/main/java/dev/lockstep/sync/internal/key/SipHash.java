@@ -49,12 +49,15 @@ public final class SipHash {
 
     /** Hashes the remaining bytes of a buffer, without changing its position. */
     public void add(ByteBuffer bytes) {
-        ByteBuffer data = bytes.duplicate().order(ByteOrder.LITTLE_ENDIAN);
-        while (data.remaining() >= 8) {
-            add(data.getLong());
+        boolean reversed = bytes.order() == ByteOrder.BIG_ENDIAN;
+        int at = bytes.position();
+        int end = bytes.limit();
+        for (; end - at >= 8; at += 8) {
+            long word = bytes.getLong(at);
+            add(reversed ? Long.reverseBytes(word) : word);
         }
-        while (data.hasRemaining()) {
-            add(data.get());
+        for (; at < end; at++) {
+            add(bytes.get(at));
         }
     }
 

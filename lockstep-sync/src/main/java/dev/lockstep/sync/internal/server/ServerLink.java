@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
@@ -220,6 +221,11 @@ public final class ServerLink {
      */
     public void stream(CommandWords command, Consumer<ByteBuf> receiver) {
         write(encoded(command), new Expected(reply -> {}, 1, receiver));
+    }
+
+    /** As {@link #stream(CommandWords, Consumer)} without a command, for a caller that decodes all further replies itself. */
+    public void stream(Consumer<ByteBuf> receiver) {
+        write(Unpooled.EMPTY_BUFFER, new Expected(reply -> {}, 1, receiver));
     }
 
     /** From now on the input may rest for a few milliseconds, together with the other paced links of its opener. */
