@@ -16,7 +16,6 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -97,12 +96,11 @@ public final class ValueWriter {
     private void sendSelected(List<Write> writes) throws RetryLaterException, InterruptedException {
         Map<TargetNode, List<Write>> batches = writes.stream().collect(Collectors.groupingBy(Write::primary));
         Map<TargetNode, CompletableFuture<List<Reply>>> sent = new HashMap<>();
-        IdentityHashMap<Write, Runnable> carried = new IdentityHashMap<>();
+        Map<TargetNode, List<Runnable>> carried = new HashMap<>();
         for (Write write : writes) {
             if (write.command().bytes() >= StuckKeys.LARGE_BYTES) {
-                carried.put(
-                        write,
-                        write.primary().carry(write.key(), write.command().bytes()));
+                carried.computeIfAbsent(write.primary(), none -> new ArrayList<>())
+                        .add(write.primary().carry(write.key(), write.command().bytes()));
             }
         }
         batches.forEach((primary, batch) -> sent.put(
@@ -111,7 +109,7 @@ public final class ValueWriter {
         for (Map.Entry<TargetNode, List<Write>> batch : batches.entrySet()) {
             TargetNode primary = batch.getKey();
             List<Reply> replies = primary.connection().awaitAll(Objects.requireNonNull(sent.get(primary)));
-            batch.getValue().stream().map(carried::get).filter(Objects::nonNull).forEach(Runnable::run);
+            carried.getOrDefault(primary, List.of()).forEach(Runnable::run);
             for (int i = 0; i < replies.size(); i++) {
                 if (replies.get(i) instanceof Reply.Failure failure) {
                     throw failure.retryOrStop(

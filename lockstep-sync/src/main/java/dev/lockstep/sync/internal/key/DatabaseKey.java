@@ -16,7 +16,7 @@ public record DatabaseKey(int database, ByteBuffer name) {
 
     public byte[] bytes() {
         byte[] bytes = new byte[name.remaining()];
-        name.duplicate().get(bytes);
+        name.get(name.position(), bytes);
         return bytes;
     }
 

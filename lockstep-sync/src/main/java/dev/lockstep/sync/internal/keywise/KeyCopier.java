@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.keywise;
 import dev.lockstep.sync.internal.apply.ValueWriter;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.keywise.SourcePrimaries.Pending;
 import dev.lockstep.sync.internal.keywise.ValueReader.Value;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.StuckKeys;
@@ -142,14 +143,26 @@ final class KeyCopier {
             ReadTimes times = large == Large.MEASURE ? new ReadTimes() : null;
             setup.room().enter(sum);
             try {
-                List<Value> values = reader.read(batch, summaries, times, outcome.unread());
-                // Neither side has these. Tracking names no database, so that is usual in all databases but one.
-                values.removeIf(value -> value.payload() == null
-                        && digests.last(value.key()) == Digests.Last.NOTHING
-                        && onlyIfWritten.test(value.key()));
-                Set<DatabaseKey> differing = put(values, marked, outcome);
-                if (times != null) {
-                    outcome.work().addAll(work(values, times, sum, differing));
+                int unreadBefore = outcome.unread().size();
+                int part = times == null ? pace.part() : batch.size();
+                List<Pending<List<Value>>> reads = new ArrayList<>();
+                for (int at = 0; at < batch.size(); at += part) {
+                    reads.add(reader.read(
+                            batch.subList(at, Math.min(batch.size(), at + part)), summaries, times, outcome.unread()));
+                }
+                for (Pending<List<Value>> read : reads) {
+                    List<Value> values = read.await();
+                    // Neither side has these. Tracking names no database, so that is usual in all databases but one.
+                    values.removeIf(value -> value.payload() == null
+                            && digests.last(value.key()) == Digests.Last.NOTHING
+                            && onlyIfWritten.test(value.key()));
+                    List<DatabaseKey> differing = put(values, marked, outcome);
+                    if (times != null) {
+                        outcome.work().addAll(work(values, times, sum, Set.copyOf(differing)));
+                    }
+                }
+                if (outcome.unread().size() > unreadBefore) {
+                    reader.followSlotMoves();
                 }
             } catch (RetryLaterException e) {
                 throw stuck.failed(keys.get(largest), sizes[largest], e);
@@ -229,10 +242,10 @@ final class KeyCopier {
     }
 
     /** Returns the keys that differed. */
-    private Set<DatabaseKey> put(List<Value> values, boolean marked, Outcome outcome)
+    private List<DatabaseKey> put(List<Value> values, boolean marked, Outcome outcome)
             throws RetryLaterException, InterruptedException {
         List<ValueWriter.Value> toWrite = new ArrayList<>();
-        Set<DatabaseKey> differing = new HashSet<>();
+        List<DatabaseKey> differing = new ArrayList<>();
         long bytes = 0;
         for (Value value : values) {
             boolean differs = differs(value, outcome);

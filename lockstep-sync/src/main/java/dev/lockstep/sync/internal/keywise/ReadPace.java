@@ -13,10 +13,12 @@ final class ReadPace {
 
     private static final int FIRST_BATCH = 8;
     private static final int NEAR_BATCH = 2_000;
+    private static final int NEAR_PART = 512;
     private static final long LONGEST_WAIT = TimeUnit.MILLISECONDS.toNanos(250);
 
     private final Throttle throttle;
     private final int largest;
+    private final int part;
     private int batch;
     private long waited;
 
@@ -24,11 +26,17 @@ final class ReadPace {
     ReadPace(Throttle throttle, boolean isLimited, Distance distance) {
         this.throttle = throttle;
         this.largest = distance.batch(NEAR_BATCH);
+        this.part = isLimited ? largest : NEAR_PART * (int) (1 + distance.millis());
         this.batch = isLimited ? FIRST_BATCH : NEAR_BATCH;
     }
 
     int batch() {
         return batch;
+    }
+
+    /** How many keys of a batch are written together, while the source reads the rest. Each part costs the target a round trip. */
+    int part() {
+        return part;
     }
 
     /** Waits until so many keys may be read. */

@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.keywise;
 
+import dev.lockstep.sync.internal.keywise.SourcePrimaries.Pending;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Question;
 import dev.lockstep.sync.internal.server.CommandStats;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -17,9 +17,8 @@ final class ReadTimes {
 
     private final Map<String, Long> nanosByShard = new HashMap<>();
 
-    /** As {@link SourcePrimaries#ask}. It reads the counters before and after, in the same round trip. */
-    List<List<Reply>> ask(SourcePrimaries source, List<Question> reads)
-            throws RetryLaterException, InterruptedException {
+    /** As {@link SourcePrimaries#send}. It reads the counters before and after, in the same round trip. */
+    Pending<List<List<Reply>>> send(SourcePrimaries source, List<Question> reads) {
         List<Question> counters = reads.stream()
                 .map(Question::primary)
                 .distinct()
@@ -28,8 +27,12 @@ final class ReadTimes {
         List<Question> all = new ArrayList<>(counters);
         all.addAll(reads);
         all.addAll(counters);
-        List<List<Reply>> replies = source.ask(all);
-        int end = counters.size() + reads.size();
+        Pending<List<List<Reply>>> replies = source.send(all);
+        return () -> takeCounters(counters, replies.await());
+    }
+
+    private List<List<Reply>> takeCounters(List<Question> counters, List<List<Reply>> replies) {
+        int end = replies.size() - counters.size();
         for (int i = 0; i < counters.size(); i++) {
             Primary primary = counters.get(i).primary();
             long micros =

@@ -88,6 +88,7 @@ final class Round {
         }
         if (sourceKeys.isEmpty() && !sourceScan.isDone()) {
             sourceKeys.addAll(sourceScan.page(most));
+            sourceScan.prefetch(most);
             // Pages without a chosen key load the source too.
             pace.keys(sourceKeys.isEmpty() ? 1 : 0);
         }

@@ -57,6 +57,12 @@ final class SourcePrimaries implements AutoCloseable {
     /** Commands for one database of one primary. */
     record Question(Primary primary, int database, List<CommandWords> commands) {}
 
+    /** The result of commands that have been sent. */
+    @FunctionalInterface
+    interface Pending<T> {
+        T await() throws RetryLaterException, InterruptedException;
+    }
+
     private final ServerAccess source;
     private final BitSet slots;
     private final List<Primary> all = new CopyOnWriteArrayList<>();
@@ -210,25 +216,35 @@ final class SourcePrimaries implements AutoCloseable {
 
     /** Asks all primaries at once. Returns the replies to each question, which may be errors. */
     List<List<Reply>> ask(List<Question> questions) throws RetryLaterException, InterruptedException {
+        return send(questions).await();
+    }
+
+    /** As {@link #ask}, without waiting. Other questions may be asked meanwhile, and the replies may be ignored. */
+    Pending<List<List<Reply>>> send(List<Question> questions) {
         Map<Primary, Pipeline> pipelines = new HashMap<>();
+        Pipeline[] carriers = new Pipeline[questions.size()];
         int[] positions = new int[questions.size()];
         for (int i = 0; i < positions.length; i++) {
             Question question = questions.get(i);
-            positions[i] =
-                    pipelines.computeIfAbsent(question.primary(), Pipeline::new).add(question);
+            carriers[i] = i > 0
+                            && carriers[i - 1].primary.connection()
+                                    == question.primary().connection()
+                    ? carriers[i - 1]
+                    : pipelines.computeIfAbsent(question.primary(), Pipeline::new);
+            positions[i] = carriers[i].add(question);
         }
         pipelines.values().forEach(Pipeline::send);
-        for (Pipeline pipeline : pipelines.values()) {
-            pipeline.await();
-        }
-        List<List<Reply>> replies = new ArrayList<>();
-        for (int i = 0; i < positions.length; i++) {
-            Question question = questions.get(i);
-            replies.add(Objects.requireNonNull(pipelines.get(question.primary()))
-                    .replies
-                    .subList(positions[i], positions[i] + question.commands().size()));
-        }
-        return replies;
+        return () -> {
+            for (Pipeline pipeline : pipelines.values()) {
+                pipeline.await();
+            }
+            List<List<Reply>> replies = new ArrayList<>();
+            for (int i = 0; i < positions.length; i++) {
+                replies.add(carriers[i].replies.subList(
+                        positions[i], positions[i] + questions.get(i).commands().size()));
+            }
+            return replies;
+        };
     }
 
     /** Each primary's reply to one command, in the order of {@link #all}. */

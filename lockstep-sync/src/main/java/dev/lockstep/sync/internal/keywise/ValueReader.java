@@ -4,6 +4,7 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.keywise.SourcePrimaries.Pending;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Question;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
@@ -138,26 +139,22 @@ final class ValueReader {
     }
 
     /**
-     * Reads each key together with its expiry time.
+     * Begins to read each key together with its expiry time.
      *
      * @param summaries a question for some of the keys, whose answer must be of the same moment as the value
      * @param times receives how long the reads took the source; null if that is of no interest
      * @param unread receives the keys that cannot be read at this moment
      */
-    List<Value> read(
+    Pending<List<Value>> read(
             List<DatabaseKey> keys,
             Map<DatabaseKey, CommandWords> summaries,
             @Nullable ReadTimes times,
-            List<DatabaseKey> unread)
-            throws RetryLaterException, InterruptedException {
-        List<Value> values = new ArrayList<>();
+            List<DatabaseKey> unread) {
         List<Attempt> attempts = new ArrayList<>();
-        boolean moving = false;
         for (DatabaseKey key : keys) {
             Primary owner = source.ownerOf(key);
             if (owner == null) {
                 unread.add(key);
-                moving = true;
             } else {
                 CommandWords summary = summaries.get(key);
                 attempts.add(new Attempt(
@@ -168,31 +165,43 @@ final class ValueReader {
                         summary == null || refused.contains(summary.name()) ? null : summary));
             }
         }
-        while (!attempts.isEmpty()) {
-            List<Question> questions =
-                    attempts.stream().map(ValueReader::question).toList();
-            List<List<Reply>> replies = times == null ? source.ask(questions) : times.ask(source, questions);
-            List<Attempt> again = new ArrayList<>();
-            for (int i = 0; i < replies.size(); i++) {
-                Attempt attempt = attempts.get(i);
-                List<Reply> answers = new ArrayList<>(replies.get(i));
-                Reply summary = attempt.summary() == null ? Reply.Nil.NIL : takeSummary(answers);
-                Reply.Failure failure = firstFailure(answers);
-                Value value = failure == null ? value(attempt, answers, summary) : null;
-                Attempt next = failure == null ? null : nextAttempt(attempt, answers, failure);
-                if (value != null) {
-                    values.add(value);
-                } else if (next != null) {
-                    again.add(next);
-                } else {
-                    unread.add(attempt.key());
-                    moving = true;
-                }
+        Pending<List<List<Reply>>> sent = send(attempts, times);
+        return () -> values(attempts, sent.await(), times, unread);
+    }
+
+    /** Call it if keys stayed unread. No read may be pending: its ASK could be followed to the importer of a later move. */
+    void followSlotMoves() throws RetryLaterException, InterruptedException {
+        source.readSlots();
+    }
+
+    private Pending<List<List<Reply>>> send(List<Attempt> attempts, @Nullable ReadTimes times) {
+        List<Question> questions = attempts.stream().map(ValueReader::question).toList();
+        return times == null ? source.send(questions) : times.send(source, questions);
+    }
+
+    /** The values in these replies, and those of the further attempts that they call for. */
+    private List<Value> values(
+            List<Attempt> attempts, List<List<Reply>> replies, @Nullable ReadTimes times, List<DatabaseKey> unread)
+            throws RetryLaterException, InterruptedException {
+        List<Value> values = new ArrayList<>();
+        List<Attempt> again = new ArrayList<>();
+        for (int i = 0; i < replies.size(); i++) {
+            Attempt attempt = attempts.get(i);
+            List<Reply> answers = new ArrayList<>(replies.get(i));
+            Reply summary = attempt.summary() == null ? Reply.Nil.NIL : takeSummary(answers);
+            Reply.Failure failure = firstFailure(answers);
+            Value value = failure == null ? value(attempt, answers, summary) : null;
+            Attempt next = failure == null ? null : nextAttempt(attempt, answers, failure);
+            if (value != null) {
+                values.add(value);
+            } else if (next != null) {
+                again.add(next);
+            } else {
+                unread.add(attempt.key());
             }
-            attempts = again;
         }
-        if (moving) {
-            source.readSlots();
+        if (!again.isEmpty()) {
+            values.addAll(values(again, send(again, times).await(), times, unread));
         }
         return values;
     }

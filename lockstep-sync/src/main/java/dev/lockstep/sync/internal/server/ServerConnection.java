@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.server;
 
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespBytes;
 import dev.lockstep.sync.internal.trouble.ErrorReplyException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
@@ -132,7 +133,9 @@ public final class ServerConnection implements AutoCloseable {
         if (!first.isEmpty()) {
             ByteBuf out = link.buffer(
                     first.stream().mapToInt(CommandWords::encodedBytes).sum());
-            first.forEach(command -> command.writeTo(out));
+            RespBytes collected = new RespBytes();
+            first.forEach(command -> command.writeTo(collected, out));
+            collected.moveTo(out);
             link.send(out, first.size(), replies::add);
         }
         // Only call() fails when the connection is lost; send() would stay silent.
