@@ -19,7 +19,7 @@ record LockstepCopy(int heapMegabytes) implements CopyMethod {
         }
     }
 
-    private static String uri(LocalServer server) {
+    static String uri(LocalServer server) {
         return "redis://" + server.host() + ":" + server.port();
     }
 }

@@ -31,9 +31,16 @@ final class SyncProcess implements AutoCloseable {
 
     /** @param java options of the JVM, beside the launcher's */
     SyncProcess(String source, String target, String java, String... more) throws IOException {
-        List<String> command = new ArrayList<>(List.of(launcher(), "sync", "--from", source, "--to", target));
-        command.addAll(List.of("--spool", folder.resolve("spool").toString()));
-        command.addAll(List.of(more));
+        this("sync", source, target, java, List.of(more));
+    }
+
+    /** @param name {@code sync} or {@code verify} */
+    SyncProcess(String name, String source, String target, String java, List<String> more) throws IOException {
+        List<String> command = new ArrayList<>(List.of(launcher(), name, "--from", source, "--to", target));
+        if (name.equals("sync")) {
+            command.addAll(List.of("--spool", folder.resolve("spool").toString()));
+        }
+        command.addAll(more);
         ProcessBuilder builder =
                 new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile());
         builder.environment().merge("JDK_JAVA_OPTIONS", java, (given, own) -> given + " " + own);

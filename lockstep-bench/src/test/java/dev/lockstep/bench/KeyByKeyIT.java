@@ -22,6 +22,17 @@ class KeyByKeyIT {
     }
 
     @Test
+    void theCommandAndThePlainProgramCopyAndCompare() throws Exception {
+        Results evidence = KeyTools.run(
+                new PrintStream(OutputStream.nullOutputStream(), true, StandardCharsets.UTF_8),
+                "--rounds 1 --keys 400".split(" ", -1));
+
+        assertThat(evidence.tables())
+                .hasSize(2)
+                .allMatch(table -> table.rounds().size() == 2);
+    }
+
+    @Test
     void theApplicationRunsWithAndWithoutACopy() throws Exception {
         Results evidence = KeyByKeyLatency.run(
                 new PrintStream(OutputStream.nullOutputStream(), true, StandardCharsets.UTF_8),

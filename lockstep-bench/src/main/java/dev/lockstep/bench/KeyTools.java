@@ -1,0 +1,108 @@
+package dev.lockstep.bench;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalServer;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import redis.clients.jedis.Jedis;
+
+/** Measures a copy key by key, and {@code verify}, beside {@link PlainKeyTool}. Prints Markdown tables. */
+public final class KeyTools {
+
+    private static final List<Options.Spec> OPTIONS = List.of(
+            new Options.Spec("--rounds", "counted runs of each program", 3, 1),
+            new Options.Spec("--warmups", "rounds before, not counted", 0, 0),
+            new Options.Spec("--keys", "strings and hashes together", 300_000, 1));
+
+    private static final List<ResultTable.Column> FIGURES = List.of(
+            new ResultTable.Column("seconds", 2, true),
+            new ResultTable.Column("own CPU, s", 2, true),
+            new ResultTable.Column("servers' CPU, s", 2, true),
+            new ResultTable.Column("commands a key", 1, false));
+
+    private static final int HEAP_MEGABYTES = 256;
+
+    private static final String HASHES = """
+            local fields = {}
+            for i = 1, 20 do fields[i] = 'field-' .. i end
+            for i = 1, ARGV[1] do fields[2] = i redis.call('HSET', 'hash:' .. i, unpack(fields)) end""";
+
+    private record Command(String command, List<String> options) implements CopyMethod {
+        @Override
+        public String name() {
+            return "Lockstep";
+        }
+
+        @Override
+        public Cost copy(LocalServer source, LocalServer target) throws IOException, InterruptedException {
+            try (SyncProcess process = new SyncProcess(
+                    command,
+                    LockstepCopy.uri(source),
+                    LockstepCopy.uri(target),
+                    "-Xmx" + HEAP_MEGABYTES + "m",
+                    options)) {
+                return process.awaitEnd();
+            }
+        }
+    }
+
+    private KeyTools() {}
+
+    public static void main(String... arguments) throws InterruptedException, IOException {
+        run(System.out, arguments).write();
+    }
+
+    static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
+        Options options = Options.parse(KeyTools.class, OPTIONS, arguments);
+        int keys = options.number("--keys");
+        SyncProcess.prepare();
+        Servers servers = new Servers(0, 0);
+        try (LocalDeployment source = servers.start();
+                LocalDeployment target = servers.start();
+                Jedis jedis = new Jedis("127.0.0.1", source.primary().port(), 60_000)) {
+            CopyData.COMPRESSIBLE.fill(jedis, keys - keys / 4);
+            jedis.eval(HASHES, 0, String.valueOf(keys / 4));
+            Results evidence = new Results("key-tools", source.serverVersion(), options, out);
+            evidence.compare(
+                    String.format(Locale.ROOT, "Copy of %,d keys, key by key", keys),
+                    FIGURES,
+                    beside(PlainKeyTool.Copy.class, "sync", "--way", "key-by-key", "--until-caught-up"),
+                    CopyMethod::name,
+                    method -> {
+                        target.primary().command("FLUSHALL");
+                        return round(method, source.primary(), target.primary(), keys);
+                    });
+            evidence.compare(
+                    String.format(Locale.ROOT, "`verify` of %,d keys", keys),
+                    FIGURES,
+                    beside(PlainKeyTool.Compare.class, "verify"),
+                    CopyMethod::name,
+                    method -> round(method, source.primary(), target.primary(), keys));
+            return evidence;
+        }
+    }
+
+    private static List<CopyMethod> beside(Class<?> plain, String command, String... options) {
+        return List.of(new Command(command, List.of(options)), new ProcessCopy("Plain program", plain, HEAP_MEGABYTES));
+    }
+
+    private static double[] round(CopyMethod method, LocalServer source, LocalServer target, int keys)
+            throws IOException, InterruptedException {
+        List<ServerCounters> before = List.of(ServerCounters.of(source), ServerCounters.of(target));
+        CopyMethod.Cost cost = method.copy(source, target);
+        List<ServerCounters> after = List.of(ServerCounters.of(source), ServerCounters.of(target));
+        if ((Long) Objects.requireNonNull(target.command("DBSIZE")) < keys) {
+            throw new IllegalStateException("The target lacks keys after " + method.name());
+        }
+        double cpu = 0;
+        double commands = 0;
+        for (int i = 0; i < before.size(); i++) {
+            cpu += after.get(i).cpuSeconds() - before.get(i).cpuSeconds();
+            commands += after.get(i).commands() - before.get(i).commands();
+        }
+        return new double[] {cost.seconds(), cost.cpuSeconds(), cpu, commands / keys};
+    }
+}
