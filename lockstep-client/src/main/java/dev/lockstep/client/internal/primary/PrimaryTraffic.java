@@ -106,9 +106,11 @@ final class PrimaryTraffic implements NodeLink.Traffic, Attempt.Own {
             return passed;
         }
         Mark mark = current;
-        needed = true;
-        touched = true;
-        link.wake();
+        if (!needed || !touched) { // otherwise an INFO is due already
+            needed = true;
+            touched = true;
+            link.wake();
+        }
         return mark;
     }
 
