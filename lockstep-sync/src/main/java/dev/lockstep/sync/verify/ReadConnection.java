@@ -269,6 +269,10 @@ final class ReadConnection implements AutoCloseable {
                 if (!reply.read(in, commands.get(answered))) {
                     return false;
                 }
+                String refusal = commands.get(answered).refusal();
+                if (refusal != null && ErrorCode.of(refusal) == ErrorCode.NOAUTH) {
+                    throw new IllegalStateException("its login has expired");
+                }
             }
             long now = clock.getAsLong();
             heardAt = now;

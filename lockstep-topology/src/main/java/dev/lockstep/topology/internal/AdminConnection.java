@@ -14,6 +14,7 @@ import io.lettuce.core.output.MapOutput;
 import io.lettuce.core.output.NestedMultiOutput;
 import io.lettuce.core.output.ValueListOutput;
 import io.lettuce.core.protocol.CommandArgs;
+import io.lettuce.core.protocol.ProtocolKeyword;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -258,6 +259,25 @@ public final class AdminConnection {
         @Override
         public void set(long integer) {
             output = Long.toString(integer);
+        }
+    }
+
+    /** A command's name. In lower case, so that Lettuce passes MULTI on as it is instead of collecting what follows. */
+    private record Keyword(String text) implements ProtocolKeyword {
+        @Override
+        @SuppressWarnings("deprecation") // abstract in Lettuce 6.3 and 6.4
+        public String name() {
+            return toString();
+        }
+
+        @Override
+        public byte[] getBytes() {
+            return text.getBytes(StandardCharsets.US_ASCII);
+        }
+
+        @Override
+        public String toString() {
+            return text.toLowerCase(Locale.ROOT);
         }
     }
 }

@@ -133,14 +133,29 @@ public final class ServerLinkOpener {
     }
 
     private static void logIn(ServerLink link, String name, Attempt attempt, RedisCredentials credentials) {
-        if (credentials.hasPassword()) {
-            String user = credentials.hasUsername() ? credentials.getUsername() : "default";
-            link.ask(CommandWords.of("AUTH", user, String.valueOf(credentials.getPassword())), reply -> {
-                if (reply instanceof Reply.Failure failure) {
-                    attempt.refused(link, "it refuses user '" + user + "'", failure);
-                }
-            });
+        if (!credentials.hasPassword()) {
+            setName(link, name, attempt);
+            return;
         }
+        String user = credentials.hasUsername() ? credentials.getUsername() : "default";
+        String password = String.valueOf(credentials.getPassword());
+        Consumer<Reply> authenticated = reply -> {
+            if (reply instanceof Reply.Failure failure) {
+                attempt.refused(link, "it refuses user '" + user + "'", failure);
+            } else {
+                setName(link, name, attempt);
+            }
+        };
+        link.ask(CommandWords.of("AUTH", user, password), reply -> {
+            if (user.equals("default") && reply instanceof Reply.Failure failure && failure.is(ErrorCode.OTHER)) {
+                link.ask(CommandWords.of("AUTH", password), authenticated); // Redis 5 and some proxies know no users
+            } else {
+                authenticated.accept(reply);
+            }
+        });
+    }
+
+    private static void setName(ServerLink link, String name, Attempt attempt) {
         Consumer<Reply> named = reply -> {
             // A user without the right to name its connections may still use them. Only NOAUTH ends the attempt.
             if (reply instanceof Reply.Failure failure && failure.is(ErrorCode.NOAUTH)) {
