@@ -34,6 +34,8 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
 
     private final Dispatcher dispatcher;
 
+    private volatile @Nullable RedisCommands<K, V> syncApi;
+
     /** Null once {@link #setTimeout} has replaced it. */
     private volatile @Nullable Supplier<Duration> timeoutSource;
 
@@ -118,10 +120,21 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
         return super.isOpen() && dispatcher.isOpen();
     }
 
+    /** Lettuce's constructor would build this API under a global lock, for each pipeline and session of Spring, which do not use it. */
     @Override
-    protected RedisCommands<K, V> newRedisSyncCommandsImpl() {
-        return syncHandler(
-                new WaitedCommand.Commands<>(this, getCodec()), RedisCommands.class, RedisClusterCommands.class);
+    protected @Nullable RedisCommands<K, V> newRedisSyncCommandsImpl() {
+        return null;
+    }
+
+    @Override
+    public RedisCommands<K, V> sync() {
+        RedisCommands<K, V> api = syncApi;
+        if (api == null) {
+            api = syncHandler(
+                    new WaitedCommand.Commands<>(this, getCodec()), RedisCommands.class, RedisClusterCommands.class);
+            syncApi = api;
+        }
+        return api;
     }
 
     /** Refuses before Lettuce sees the command. Once Lettuce has seen a MULTI, it adds other threads' commands to it. */

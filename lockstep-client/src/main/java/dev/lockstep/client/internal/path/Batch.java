@@ -18,6 +18,9 @@ import org.jspecify.annotations.Nullable;
 /** Calls that are sent together and awaited together. Each is a separate call, with all promises of its view. */
 public final class Batch {
 
+    /** The server works on one chunk while the next is prepared. */
+    private static final int CHUNK_SIZE = 64;
+
     private final CommandPath path;
     private final CallQueue queue;
     private final List<Batched<?, ?, ?>> all = new ArrayList<>();
@@ -72,7 +75,10 @@ public final class Batch {
                 queue.add(path, accepted.get(i), requests.get(i), true);
             }
         } else {
-            path.dispatchAll(accepted, requests);
+            for (int from = 0; from < accepted.size(); from += CHUNK_SIZE) {
+                int to = Math.min(from + CHUNK_SIZE, accepted.size());
+                path.dispatchAll(accepted.subList(from, to), requests.subList(from, to));
+            }
         }
         ended();
         try {
