@@ -28,6 +28,7 @@ public final class SpringOperations {
             11,
             150,
             10,
+            new Options.Spec("--jit", "seconds of warm-up for each side, before a table", 15, 0),
             new Options.Spec("--table", "the only table to measure, from 1; 0 for all", 0, 0),
             new Options.Spec("--row", "the only row of each table, from 1; 0 for all", 0, 0),
             new Options.Spec("--shards", "of the cluster behind web requests", 30, 3));
@@ -92,7 +93,12 @@ public final class SpringOperations {
                     SpringContender theirs = new SpringContender(false, properties(table.target, servers))) {
                 out.println("| " + table.title
                         + " | Lockstep, µs | Spring Data Redis, µs | Ratio of times |\n|---|---|---|---|");
-                for (SpringWorkload row : select(table.rows, options.number("--row"))) {
+                List<SpringWorkload> rows = select(table.rows, options.number("--row"));
+                warmUp(rows.get(0), List.of(ours, theirs), options.number("--jit"));
+                if (table.target == Target.DISTANT) {
+                    servers.distance(Duration.ofMillis(1));
+                }
+                for (SpringWorkload row : rows) {
                     servers.flushAll();
                     out.println(measure(row, ours, theirs, options));
                 }
@@ -119,9 +125,7 @@ public final class SpringOperations {
                         .startWithin(Duration.ofMinutes(5));
         };
         LocalDeployment servers = plan.config("appendonly", "no").start();
-        if (target == Target.DISTANT) {
-            servers.distance(Duration.ofMillis(1));
-        } else if (target == Target.WEB) {
+        if (target == Target.WEB) {
             // With a short timeout, the gossip of 60 nodes takes a whole core.
             servers.dataNodes().forEach(node -> node.command("CONFIG", "SET", "cluster-node-timeout", "60000"));
         }
@@ -154,6 +158,13 @@ public final class SpringOperations {
                         "server.tomcat.basedir=" + servers.directory().resolve("tomcat"),
                         "lockstep.session.propagation=cookie");
         };
+    }
+
+    /** Two cores take this long to compile Spring, Lettuce and Netty. */
+    private static void warmUp(SpringWorkload row, List<SpringContender> sides, int seconds)
+            throws IOException, InterruptedException {
+        Turns.take(sides.stream().map(row.setUp()).toList(), 10 * seconds, 0, operation ->
+                new double[] {microsEach(operation, TimeUnit.MILLISECONDS.toNanos(100))});
     }
 
     private static String measure(SpringWorkload row, SpringContender ours, SpringContender theirs, Options options)

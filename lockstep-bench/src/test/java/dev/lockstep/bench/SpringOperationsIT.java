@@ -18,6 +18,8 @@ class SpringOperationsIT {
                 Options.read(
                         SpringOperations.class,
                         SpringOperations.OPTIONS,
+                        "--jit",
+                        "0",
                         "--rounds",
                         "1",
                         "--warmups",

@@ -15,6 +15,7 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -198,10 +199,11 @@ final class NodeProxy implements AutoCloseable {
             return;
         }
         long nanos = nextDue - System.nanoTime();
-        if (nanos <= 0) {
+        if (nanos < 1_000_000) {
+            LockSupport.parkNanos(Math.min(nanos, 250_000)); // a selector cannot wait for less than a millisecond
             selector.selectNow();
         } else {
-            selector.select(Math.max(1, nanos / 1_000_000));
+            selector.select(nanos / 1_000_000);
         }
     }
 
