@@ -132,10 +132,14 @@ enum Database {
     }
 
     /** An expression in SQL that is true only above READ UNCOMMITTED. Always false where only the driver is asked. */
-    String forbidsDirtyReads() {
+    String forbidsDirtyReads(Connection connection) throws SQLException {
         return switch (this) {
             case POSTGRESQL -> "current_setting('transaction_isolation') <> 'read uncommitted'";
-            case MYSQL -> "@@session.transaction_isolation <> 'READ-UNCOMMITTED'";
+            // Two development releases lack this variable.
+            case MYSQL ->
+                connection.getMetaData().getDatabaseProductVersion().contains("-dmr")
+                        ? "false"
+                        : "@@session.transaction_isolation <> 'READ-UNCOMMITTED'";
             case MARIADB, H2 -> "false";
         };
     }

@@ -35,15 +35,14 @@ final class DatabasePrimary {
         failedSearches = new PrimarySearch.Failures(known);
         Database database = known.database;
         asWrite = "select " + database.server() + ", " + database.refusesWrites() + ", false";
-        asRead =
-                "select " + database.server() + ", " + database.mayRefuseWrites() + ", " + database.forbidsDirtyReads();
+        asRead = "select " + database.server() + ", " + database.mayRefuseWrites() + ", ";
     }
 
     /** Looks for a proxy that chooses a server for each statement, before a load can pass its check by luck. */
     boolean probe(Connection connection) throws SQLException {
         String expected = ask(connection, asWrite).server;
         for (int i = 0; i < PROBES && !split; i++) {
-            String reads = ask(connection, asRead).server;
+            String reads = askAsRead(connection).server;
             if (!reads.equals(expected)) {
                 expected = ask(connection, asWrite).server; // a pooler may have moved the connection to a new primary
                 if (!reads.equals(expected)) {
@@ -68,7 +67,7 @@ final class DatabasePrimary {
         if (split) {
             return pin(load);
         }
-        Answer reads = ask(load, asRead);
+        Answer reads = askAsRead(load);
         if (isPrimary(reads)) {
             return new Origin(Origin.Kind.PRIMARY, reads.server);
         }
@@ -86,11 +85,11 @@ final class DatabasePrimary {
     Origin pin(Connection load) throws SQLException {
         load.setAutoCommit(false);
         Answer writes = ask(load, asWrite);
-        return judge(ask(load, asRead), writes);
+        return judge(askAsRead(load), writes);
     }
 
     Answer askAsRead(Connection connection) throws SQLException {
-        return ask(connection, asRead);
+        return ask(connection, asRead + known.database.forbidsDirtyReads(connection));
     }
 
     /** Where the reads of a connection go, as it is now. */

@@ -9,17 +9,9 @@ import org.springframework.data.redis.core.ScanOptions;
 /** Reports calls of Spring Data's key and string commands to a listener. */
 record ObservedCommands(Object target, KeyCommandListener listener) implements InterfaceProxy {
 
-    private static final Set<String> DELETING = Set.of(
-            "del",
-            "delex",
-            "unlink",
-            "getDel",
-            "getEx",
-            "expire",
-            "pExpire",
-            "expireAt",
-            "pExpireAt",
-            "applyExpiration");
+    private static final Set<String> DELETING = Set.of("del", "delex", "unlink", "getDel");
+    private static final Set<String> ACCESSING =
+            Set.of("exists", "getEx", "expire", "pExpire", "expireAt", "pExpireAt", "applyExpiration");
 
     @Override
     public @Nullable Object call(Method method, @Nullable Object @Nullable [] arguments) throws Throwable {
@@ -28,15 +20,15 @@ record ObservedCommands(Object target, KeyCommandListener listener) implements I
         try {
             Object result = InterfaceProxy.pass(target, method, arguments);
             Object operand = first instanceof ScanOptions options ? options.getBytePattern() : first;
-            if (name.equals("exists")) {
-                listener.onExists(keys(first));
-            } else if ((name.equals("keys") || name.equals("scan")) && operand instanceof byte[] pattern) {
+            if ((name.equals("keys") || name.equals("scan")) && operand instanceof byte[] pattern) {
                 listener.onSearch(pattern);
             }
             return result;
         } finally {
             if (DELETING.contains(name)) {
                 listener.onDelete(keys(first));
+            } else if (ACCESSING.contains(name)) {
+                listener.onAccess(keys(first));
             }
         }
     }

@@ -131,7 +131,9 @@ final class LoadClaims {
 
     /** Whether commands on different keys run in order. An endpoint that limits the promises may be a proxy over shards. */
     private boolean isSingleServer() {
-        return !lockstep.isCluster() && lockstep.topology().unkeptPromises().isEmpty();
+        return lockstep.topology().version() != 0
+                && !lockstep.isCluster()
+                && lockstep.topology().unkeptPromises().isEmpty();
     }
 
     private static void later(long millis, Runnable task) {

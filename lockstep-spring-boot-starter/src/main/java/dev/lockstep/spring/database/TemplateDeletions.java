@@ -48,7 +48,7 @@ final class TemplateDeletions implements KeyCommandListener {
     }
 
     @Override
-    public void onExists(byte[][] keys) {
+    public void onAccess(byte[][] keys) {
         evict(keys, true);
     }
 
@@ -78,10 +78,16 @@ final class TemplateDeletions implements KeyCommandListener {
     }
 
     /** A pattern without Spring's separator, such as {@code prices*}, finds the database cache's own keys. */
-    private static boolean searchesUnder(String prefix, String pattern) {
-        int separator = pattern.lastIndexOf("::");
-        return pattern.startsWith(prefix)
-                || (separator >= 0 && PatternMatchUtils.simpleMatch(pattern.substring(0, separator + 2), prefix));
+    static boolean searchesUnder(String prefix, String pattern) {
+        String glob = pattern.replaceAll("\\?|\\[[^]]*]", "*");
+        for (int separator = glob.indexOf("::"); separator >= 0; separator = glob.indexOf("::", separator + 1)) {
+            String head = glob.substring(0, separator + 2);
+            // A search such as *::lock names no cache.
+            if (PatternMatchUtils.simpleMatch(head, prefix) && (!head.equals("*::") || glob.equals("*::*"))) {
+                return true;
+            }
+        }
+        return pattern.startsWith(prefix);
     }
 
     /** @param keys null for all */
@@ -89,7 +95,7 @@ final class TemplateDeletions implements KeyCommandListener {
         if (isLookup && cache.group.shouldLog("lookup")) {
             log.warn(
                     "The application looks for Redis keys under {}, but the database cache {} has other keys. In case it means to delete them,"
-                            + " each search clears the cache, and each EXISTS evicts its key. If that is frequent, use the Cache API there, or remove {}",
+                            + " each search clears the cache, and each EXISTS or EXPIRE evicts its key. If that is frequent, use the Cache API there, or remove {}",
                     prefix,
                     cache.getName(),
                     cache.group.mainSetting());
