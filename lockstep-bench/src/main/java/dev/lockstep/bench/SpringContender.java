@@ -79,7 +79,8 @@ final class SpringContender implements AutoCloseable {
         /** What Spring Session's filter does for each request. */
         private <S extends Session> String touch(SessionRepository<S> repository) {
             String id = sessionId;
-            S session = id == null ? repository.createSession() : Objects.requireNonNull(repository.findById(id));
+            S found = id == null ? null : repository.findById(id);
+            S session = found == null ? repository.createSession() : found;
             session.setLastAccessedTime(session.getLastAccessedTime().plusMillis(1));
             repository.save(session);
             sessionId = session.getId();
