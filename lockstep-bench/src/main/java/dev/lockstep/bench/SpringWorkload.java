@@ -216,6 +216,7 @@ record SpringWorkload(String name, Function<SpringContender, Operation> setUp) {
     private static SessionCallback<@Nullable List<Object>> inSession(Supplier<@Nullable List<Object>> work) {
         return new SessionCallback<@Nullable List<Object>>() {
             @Override
+            @SuppressWarnings("NullAway") // a pipeline's callback must return null
             public <K, V> @Nullable List<Object> execute(RedisOperations<K, V> operations) {
                 return work.get();
             }

@@ -286,7 +286,7 @@ public final class ExclusivePath implements Dispatcher {
         for (Call call : entry.executes != null ? entry.executes.calls : List.of(entry.call)) {
             if (!call.traits.isKnown()) {
                 results.add(core.commandLookup
-                        .flagsOf(call.command.getType(), lookups, batch::accept)
+                        .flagsOf(call.command.getType(), lookups, batch)
                         .thenAccept(flags -> flags.applyTo(call)));
             }
         }
