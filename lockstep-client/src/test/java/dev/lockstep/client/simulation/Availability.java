@@ -1,5 +1,6 @@
 package dev.lockstep.client.simulation;
 
+import dev.lockstep.client.internal.link.Attempt;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
@@ -67,12 +68,17 @@ final class Availability {
         } else if (request.words.equals(List.of("INFO", "replication"))) {
             if (greeted.add(socket)) {
                 unpositioned.add(new Reply(socket, shard, null, world.now()));
-            } else if (request.ranOn == servers.primaries[shard]) {
+            } else if (request.ranOn == servers.primaries[shard] && !isProbe(request)) {
                 knownHistories.add(request.history);
                 unpositioned.removeIf(
                         reply -> reply.shard == shard && (reply.socket == socket || reply.at < request.sentAt));
             }
         }
+    }
+
+    /** The INFO that checks the role of a reused exclusive connection. It belongs to no lane, and so settles no mark. */
+    private static boolean isProbe(Socket.Request request) {
+        return !(request.command instanceof Attempt);
     }
 
     void called(Operation call) {
