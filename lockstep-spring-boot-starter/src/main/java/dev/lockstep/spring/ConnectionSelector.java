@@ -9,6 +9,8 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.springframework.data.redis.RedisSystemException;
 
@@ -24,6 +26,9 @@ final class ConnectionSelector {
 
     private final Connections connections;
     private final boolean mustShare;
+    private final TransactionLimit limit;
+    private final BooleanSupplier sharded;
+    private final AtomicBoolean holdsPermit = new AtomicBoolean();
     private final StatefulRedisConnection<byte[], byte[]> shared = facing(false);
     private final StatefulRedisConnection<byte[], byte[]> dedicated = facing(true);
     private @Nullable Exclusive<byte[], byte[]> own;
@@ -35,12 +40,19 @@ final class ConnectionSelector {
 
     private boolean ownHasCalls;
     private boolean exposed;
+
+    /** Whether the pipeline keeps switching between transactions and other calls. Since each switch costs a round trip, it then stays on its own connection. */
+    private boolean alternates;
+
+    private @Nullable Thread owner;
     private volatile boolean closed;
     private volatile @Nullable StatefulRedisConnection<byte[], byte[]> waiting;
     private @Nullable StatefulRedisConnection<byte[], byte[]> pipeline;
 
     /** @param mustShare the factory's shareNativeConnection, with which Spring Data refuses SELECT */
-    ConnectionSelector(Connections connections, boolean mustShare) {
+    ConnectionSelector(Connections connections, boolean mustShare, TransactionLimit limit, BooleanSupplier sharded) {
+        this.limit = limit;
+        this.sharded = sharded;
         this.mustShare = mustShare;
         this.connections = connections;
     }
@@ -62,6 +74,7 @@ final class ConnectionSelector {
     void closePipeline() {
         pipeline = null;
         sharedHasCalls = false;
+        alternates = false;
         if (!usesOwn()) {
             closeOwn();
         }
@@ -102,13 +115,21 @@ final class ConnectionSelector {
     private Exclusive<byte[], byte[]> own(byte @Nullable [] key) {
         if (pipeline != null && !usesOwn() && (sharedHasCalls || exposed)) {
             awaitEarlierCalls(pipeline, key);
-            sharedHasCalls = key != null; // other shards may still have some
+            alternates = own != null && !exposed && !sharded.getAsBoolean();
+            sharedHasCalls = key != null && sharded.getAsBoolean(); // other shards may still have some
         }
         if (own != null && !usesOwn() && !own.connection().isOpen()) {
             closeOwn();
         }
         if (own == null) {
-            own = connections.exclusive(key);
+            holdsPermit.set(limit.acquire());
+            try {
+                own = connections.exclusive(key);
+            } catch (RuntimeException e) {
+                closeOwn();
+                throw e;
+            }
+            owner = Thread.currentThread();
         }
         return own;
     }
@@ -190,8 +211,24 @@ final class ConnectionSelector {
         Exclusive<byte[], byte[]> used = own;
         own = null;
         ownHasCalls = false;
-        if (used != null) {
-            used.close();
+        boolean permit = holdsPermit.getAndSet(false);
+        Runnable release = () -> {
+            if (used != null) {
+                used.close();
+            }
+            if (permit) {
+                limit.release();
+            }
+        };
+        // An abandoned MULTI would cost the connection. But after a DISCARD, the call of another thread would run by
+        // itself.
+        if (used != null
+                && used.connection().isMulti()
+                && Thread.currentThread().equals(owner)
+                && !exposed) {
+            used.async().discard().whenComplete((reply, failure) -> release.run());
+        } else {
+            release.run();
         }
     }
 
@@ -205,7 +242,13 @@ final class ConnectionSelector {
 
     private @Nullable Object call(Object proxy, Method method, Object @Nullable [] arguments, boolean mayWait)
             throws Throwable {
-        Exclusive<byte[], byte[]> mine = usesOwn() ? own : null;
+        Exclusive<byte[], byte[]> mine = usesOwn()
+                        || (alternates
+                                && !exposed
+                                && own != null
+                                && own.connection().isOpen())
+                ? own
+                : null;
         if (mine == null && COMMAND_METHODS.contains(method.getName())) {
             beforeSharedCall();
         }

@@ -29,8 +29,6 @@ final class IgnoredSettings {
     private static final String FAIL_FAST =
             "To let one use of Redis fail fast, name the prefix of its keys, as in lockstep.key-timeout.[request_rate_limiter]=300ms";
     static final List<String> NAMES = List.of(
-            "lettuce.pool.enabled",
-            "lettuce.pool.max-active",
             "lettuce.pool.max-idle",
             "lettuce.pool.min-idle",
             "lettuce.pool.max-wait",

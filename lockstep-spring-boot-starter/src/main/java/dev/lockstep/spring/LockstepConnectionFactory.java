@@ -52,6 +52,7 @@ public class LockstepConnectionFactory extends FactorySettings {
     private final FirstContact contact;
     private final ClusterFactory foundCluster;
     private final Provider ofBytes;
+    private final TransactionLimit transactionLimit;
     private final SessionServers sessionServers;
     private volatile @Nullable StatefulRedisConnection<ByteBuffer, ByteBuffer> reactive;
     private volatile @Nullable KeyCommandListener keyCommandListener;
@@ -71,6 +72,7 @@ public class LockstepConnectionFactory extends FactorySettings {
         this.deployment = deployment;
         this.plain = plain;
         this.views = views;
+        this.transactionLimit = TransactionLimit.of(plain.getClientConfiguration());
         this.patience = patience(deployment, plain);
         this.shared = new Connections(views.shared(lockstep), patience);
         this.arrival = new PrimaryArrival(lockstep.primary());
@@ -200,7 +202,8 @@ public class LockstepConnectionFactory extends FactorySettings {
             long timeout,
             int database) {
         return new LockstepConnection(
-                new ConnectionSelector(connections(), plain.getShareNativeConnection()),
+                new ConnectionSelector(
+                        connections(), plain.getShareNativeConnection(), transactionLimit, lockstep::isCluster),
                 provider,
                 timeout,
                 database,

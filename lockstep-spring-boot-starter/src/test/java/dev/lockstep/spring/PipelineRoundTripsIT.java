@@ -9,7 +9,12 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -46,6 +51,17 @@ class PipelineRoundTripsIT {
                             .as("round trips between the transactions")
                             .isLessThan(20);
 
+                    connection.openPipeline();
+                    pings = server.calls("ping");
+                    for (int i = 0; i < 100; i++) {
+                        increment(connection);
+                        connection.stringCommands().decr(COUNT);
+                    }
+                    assertThat(connection.closePipeline()).hasSize(200).containsOnly(List.of(202L), 201L);
+                    assertThat(server.calls("ping") - pings)
+                            .as("round trips at the switches")
+                            .isLessThan(20);
+
                     idle.slow(Duration.ofMillis(30));
                     connection.openPipeline();
                     connection.listCommands().lPop(COUNT);
@@ -57,6 +73,31 @@ class PipelineRoundTripsIT {
                     increment(connection);
                 }
                 assertThat(server.command("GET", "count")).isEqualTo("203");
+            });
+        }
+    }
+
+    @Test
+    void abandonedTransactionsOfManyThreadsShareThePoolsConnections() {
+        try (LocalDeployment servers = LocalRedis.standalone().start()) {
+            Applications.runner(servers).run(context -> {
+                RedisConnectionFactory factory = context.getBean(RedisConnectionFactory.class);
+                Callable<Object> abandon = () -> {
+                    try (RedisConnection connection = factory.getConnection()) {
+                        connection.multi();
+                        return connection.stringCommands().incr(COUNT);
+                    }
+                };
+                ExecutorService threads = Executors.newFixedThreadPool(16);
+                try {
+                    for (Future<Object> done : threads.invokeAll(Collections.nCopies(1000, abandon))) {
+                        done.get();
+                    }
+                } finally {
+                    threads.shutdown();
+                }
+                assertThat(servers.primary().calls("hello")).as("connections").isLessThan(100);
+                assertThat(servers.primary().calls("incr")).isZero();
             });
         }
     }

@@ -390,6 +390,8 @@ class PropertiesTest {
         all.remove("lettuce.read-from"); // counts, but is new in Spring Boot 3.5
         assertThat(all)
                 .containsExactlyInAnyOrder(
+                        "lettuce.pool.enabled",
+                        "lettuce.pool.max-active",
                         "client-name",
                         "client-type",
                         "cluster.nodes",

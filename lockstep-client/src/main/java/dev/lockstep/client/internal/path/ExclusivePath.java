@@ -232,7 +232,7 @@ public final class ExclusivePath implements Dispatcher {
         if (!isOpen()) {
             unanswered.decrementAndGet();
             call.fail(new NotSentException(call.name() + " was not sent: this exclusive connection to " + link.address()
-                    + (closing.get() ? closed : " was lost") + ". Open another one with Lockstep.exclusive()"));
+                    + (closing.get() ? closed : " was lost") + ". Close it, and begin again on another one"));
             return;
         }
         Transaction open = begun;

@@ -1,0 +1,59 @@
+package dev.lockstep.spring;
+
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
+import org.springframework.data.redis.connection.lettuce.LettucePoolingClientConfiguration;
+
+/**
+ * Applies the size of the application's pool to concurrent transactions. That protects the server's {@code maxclients}, and bounds the
+ * retries of contended WATCHes. A caller exceeds the limit rather than fail or deadlock. Thread-safe.
+ */
+final class TransactionLimit {
+
+    private static final long STALL_MILLIS = 100;
+    private static final int MAX_WAITS = 10;
+
+    private final Semaphore permits;
+    private final AtomicLong releases = new AtomicLong();
+
+    /** The count of releases at which a caller last saw no progress. Nobody waits until it has risen. */
+    private volatile long stalledAt = -1;
+
+    /** @param maxActive not positive for no limit */
+    TransactionLimit(int maxActive) {
+        permits = new Semaphore(maxActive > 0 ? maxActive : Integer.MAX_VALUE, true);
+    }
+
+    static TransactionLimit of(LettuceClientConfiguration configuration) {
+        return new TransactionLimit(
+                configuration instanceof LettucePoolingClientConfiguration pooled
+                        ? pooled.getPoolConfig().getMaxTotal()
+                        : 0);
+    }
+
+    /** Waits up to a second while other transactions keep ending. Returns whether the caller must {@link #release}. */
+    boolean acquire() {
+        try {
+            for (int waits = 0; waits < MAX_WAITS; waits++) {
+                long before = releases.get();
+                if (permits.tryAcquire(before == stalledAt ? 0 : STALL_MILLIS, TimeUnit.MILLISECONDS)) {
+                    return true;
+                }
+                if (releases.get() == before) {
+                    stalledAt = before;
+                    break;
+                }
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        return false;
+    }
+
+    void release() {
+        releases.incrementAndGet();
+        permits.release();
+    }
+}
