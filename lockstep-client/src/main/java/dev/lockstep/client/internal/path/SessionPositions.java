@@ -10,13 +10,17 @@ import dev.lockstep.client.internal.route.Routes;
 import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.client.internal.route.SlotLabels;
 import dev.lockstep.topology.HistoryGraph.Fate;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Position;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Shard;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Turns a session's floors into the positions of a token, and back. Neither asks a shard of a cluster that the session does not use.
@@ -39,16 +43,16 @@ public record SessionPositions(ClientCore core, Floors floors, int slotVersion) 
      */
     public Map<String, Position> seen() {
         Map<String, Position> seen = new LinkedHashMap<>();
-        Lineage ofUnseenShard = null;
+        String unseenHistory = null;
         boolean complete = true;
         for (ShardRoute shard : core.routes.all()) {
             if (shard.history.isAbsent()) {
                 continue;
             }
             Floor floor = floors.find(shard.history);
-            Lineage lineage = shard.history.lineageForReads();
+
             if (floor == null) {
-                ofUnseenShard = lineage == null ? ofUnseenShard : lineage;
+                unseenHistory = historyOf(shard, unseenHistory);
                 continue;
             }
             // The label comes first, since the position must cover what came with the label's slots.
@@ -71,14 +75,30 @@ public record SessionPositions(ClientCore core, Floors floors, int slotVersion) 
             complete &= sufficient;
             if (position != null) {
                 seen.put(sufficient ? label : SlotLabels.unmatched(position), position);
-            } else if (lineage != null) {
-                ofUnseenShard = lineage;
+            } else {
+                unseenHistory = historyOf(shard, unseenHistory);
             }
         }
-        if (complete && ofUnseenShard != null && core.routes.sharded() && core.routes.slotVersion() == slotVersion) {
-            seen.put(SlotLabels.OTHERS_UNSEEN, new Position(ofUnseenShard.history(), 0));
+        if (complete && unseenHistory != null && core.routes.sharded() && core.routes.slotVersion() == slotVersion) {
+            seen.put(SlotLabels.OTHERS_UNSEEN, new Position(unseenHistory, 0));
         }
         return seen;
+    }
+
+    /** Before the client's first link to the shard, only the topology knows its history. */
+    private @Nullable String historyOf(ShardRoute route, @Nullable String otherwise) {
+        Lineage lineage = route.history.lineageForReads();
+        if (lineage != null) {
+            return lineage.history();
+        }
+        for (Shard shard : core.environment.topology().current().shards()) {
+            Node primary = shard.primary();
+            ReplicationInfo info = primary == null ? null : primary.info();
+            if (info != null && shard.name().equals(route.name())) {
+                return info.position().history();
+            }
+        }
+        return otherwise;
     }
 
     private void awaitFloor(ShardRoute shard, Floor floor) {
