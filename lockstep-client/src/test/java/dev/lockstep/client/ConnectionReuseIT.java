@@ -168,6 +168,30 @@ class ConnectionReuseIT {
     }
 
     @Test
+    void aTransactionMayStayOpenForLongerThanTheTimeout() {
+        start(LocalRedis.standalone());
+        try (Exclusive<String, String> own = client.exclusive()) {
+            own.sync().multi();
+            own.connection().setTimeout(Duration.ofMillis(50));
+            own.sync().incr("count");
+            client.primary().sync().blpop(0.3, "nothing");
+            own.connection().setTimeout(Duration.ofSeconds(15));
+            assertThat(own.sync().exec()).containsExactly(1L);
+        }
+    }
+
+    @Test
+    void anAbortedTransactionKeepsItsConnection() {
+        start(LocalRedis.standalone());
+        long id = clientId();
+        server.command("CONFIG", "SET", "maxmemory", "1");
+        assertThatThrownBy(this::increment).hasMessageContaining("EXECABORT");
+        server.command("CONFIG", "SET", "maxmemory", "0");
+        assertThat(increment()).isEqualTo(1);
+        assertThat(clientId()).isEqualTo(id);
+    }
+
+    @Test
     void noCommandRunsWithoutItsMulti() {
         start(LocalRedis.standalone().links(true));
         clientId();

@@ -237,7 +237,8 @@ public final class ExclusivePath implements Dispatcher {
         }
         Transaction open = begun;
         Transaction within = transactionOf(command.getType());
-        if (within != null && command.getType() != CommandType.MULTI) {
+        boolean queued = within != null && command.getType() != CommandType.MULTI;
+        if (queued) {
             within.calls.add(call);
         }
         trackState(call, open != null);
@@ -249,9 +250,22 @@ public final class ExclusivePath implements Dispatcher {
         if (!call.traits.isRead()) {
             call.fenceIfUnanswered(this::fence);
         }
-        core.deadlines.add(call);
+        if (!queued) {
+            core.deadlines.add(call);
+        }
+        if (open != null && within == null) {
+            startDeadlines(open, call.deadline);
+        }
         closeWhenUnanswered(call);
-        writer.add(entry, within != null && command.getType() != CommandType.MULTI);
+        writer.add(entry, queued);
+    }
+
+    /** A queued command has no result before its EXEC, which the application may send at any later time. */
+    private void startDeadlines(Transaction ended, long deadline) {
+        for (Call queued : ended.calls) {
+            queued.deadline = deadline;
+            core.deadlines.add(queued);
+        }
     }
 
     /** Notes what the command leaves behind on the connection. What a shared view allows leaves nothing, but for SCRIPT DEBUG. */
@@ -374,7 +388,7 @@ public final class ExclusivePath implements Dispatcher {
         NodeAddress address = link.address();
         boolean hasHistory = link.hasHistory();
         String error = call.meaningOf(reply.reply().replyError());
-        if (error != null) {
+        if (error != null && (!hasHistory || (call.traits.refusal() != null && !error.startsWith("EXECABORT")))) {
             reusable = false; // a refused MULTI, EXEC or UNWATCH leaves the state unknown
         }
         unanswered.decrementAndGet();
