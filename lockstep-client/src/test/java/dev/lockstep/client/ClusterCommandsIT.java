@@ -281,7 +281,7 @@ class ClusterCommandsIT {
     }
 
     @Test
-    void theMessagesOfAChannelArePublishedOnOneNode() {
+    void aClientPublishesAChannelOnOneNodeAndSubscribesOnOne() {
         redis.primaries().forEach(server -> server.command("CONFIG", "RESETSTAT"));
         for (int i = 0; i < 30; i++) {
             cache.primary().sync().publish("orders", "message " + i);
@@ -289,6 +289,15 @@ class ClusterCommandsIT {
         assertThat(redis.primaries())
                 .map(server -> String.valueOf(server.command("INFO", "commandstats")))
                 .anyMatch(stats -> stats.contains("cmdstat_publish:calls=30,"));
+
+        for (int i = 0; i < 3; i++) {
+            try (var messages = cache.pubSub()) {
+                messages.sync().subscribe("orders");
+            }
+        }
+        assertThat(redis.primaries())
+                .filteredOn(server -> server.calls("subscribe") > 0)
+                .hasSize(1);
     }
 
     @Test

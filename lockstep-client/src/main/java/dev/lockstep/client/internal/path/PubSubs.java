@@ -26,6 +26,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -55,6 +56,10 @@ public final class PubSubs {
     private final Scheduler scheduler;
     private final PubSubClient client;
     private final Routes routes;
+
+    /** A listener that restarts on another node could get a message again, since the cluster bus reaches that node later. */
+    private final AtomicInteger preferredShard;
+
     private final List<Following> open = new CopyOnWriteArrayList<>();
 
     /** One connection, and the shard that it follows. */
@@ -109,6 +114,8 @@ public final class PubSubs {
         this.deployment = deployment;
         this.scheduler = scheduler;
         this.routes = routes;
+        this.preferredShard = new AtomicInteger(Long.hashCode(scheduler.now())); // spreads the processes
+
         this.client = new PubSubClient(resources, options(deployment));
         client.allowSlowHandshakes(deployment);
         client.dialAfter(this::whenWorthDialling);
@@ -198,7 +205,8 @@ public final class PubSubs {
 
     /** Opens a connection for the shard channels of one slot. */
     public <K, V> StatefulRedisPubSubConnection<K, V> open(RedisCodec<K, V> codec, int slot) {
-        ShardRoute shard = routes.isClosed() ? null : slot == ANY_SLOT ? routes.any() : routes.owner(slot);
+        ShardRoute shard =
+                routes.isClosed() ? null : slot == ANY_SLOT ? routes.any(preferredShard.get()) : routes.owner(slot);
         NodeAddress to = shard == null ? null : shard.primary.target();
         if (shard == null || to == null) {
             throw new NoPrimaryException("No connection for messages was opened: "
@@ -207,6 +215,7 @@ public final class PubSubs {
         try {
             return connect(codec, slot, deployment.dataNode(to), shard);
         } catch (RedisException e) {
+            preferredShard.incrementAndGet();
             throw new NoPrimaryException(
                     "No connection for messages was opened to the primary " + to + ": " + e.getMessage());
         }
