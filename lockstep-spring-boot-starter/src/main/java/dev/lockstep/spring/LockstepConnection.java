@@ -18,6 +18,7 @@ import org.springframework.data.redis.connection.MessageListener;
 import org.springframework.data.redis.connection.RedisClusterConnection;
 import org.springframework.data.redis.connection.RedisHyperLogLogCommands;
 import org.springframework.data.redis.connection.RedisKeyCommands;
+import org.springframework.data.redis.connection.RedisListCommands;
 import org.springframework.data.redis.connection.RedisServerCommands;
 import org.springframework.data.redis.connection.RedisSetCommands;
 import org.springframework.data.redis.connection.RedisStreamCommands;
@@ -146,7 +147,22 @@ final class LockstepConnection extends LettuceConnection {
     @Override
     public void multi() {
         begin(null);
-        super.multi();
+        try {
+            super.multi();
+        } catch (RuntimeException e) {
+            forgetTransaction();
+            throw e;
+        }
+    }
+
+    /** Spring Data has recorded the failed MULTI, and would refuse the WATCH of the next attempt. */
+    private void forgetTransaction() {
+        selector.endTransaction();
+        try {
+            super.discard();
+        } catch (DataAccessException expected) {
+            // There is no transaction, but Spring Data has reset its state.
+        }
     }
 
     /** Runs before Spring Data records the transaction, which would stay recorded if it cannot begin. */
@@ -259,6 +275,11 @@ final class LockstepConnection extends LettuceConnection {
         return keyCommandListener == null
                 ? target
                 : InterfaceProxy.of(type, new ObservedCommands(target, keyCommandListener));
+    }
+
+    @Override
+    public RedisListCommands listCommands() {
+        return everywhere(RedisListCommands.class, super.listCommands(), RedisClusterConnection::listCommands);
     }
 
     @Override

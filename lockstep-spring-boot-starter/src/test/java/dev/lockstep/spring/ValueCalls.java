@@ -18,6 +18,11 @@ final class ValueCalls {
     private ValueCalls() {}
 
     static void addTo(Map<String, ThrowingConsumer<Calls>> all) {
+        all.put("pop into another slot", calls -> {
+            calls.template.opsForList().rightPush("q3", "job");
+            calls.see(() -> calls.template.opsForList().rightPopAndLeftPush("q3", "q4", Duration.ofSeconds(1)));
+            calls.see(() -> calls.template.opsForList().range("q4", 0, -1));
+        });
         all.put("text", calls -> store(calls, RedisSerializer.string(), "Grüße\r\n世界"));
         all.put("empty text", calls -> store(calls, RedisSerializer.string(), ""));
         all.put("long text", calls -> store(calls, RedisSerializer.string(), "0123456789".repeat(10_000)));

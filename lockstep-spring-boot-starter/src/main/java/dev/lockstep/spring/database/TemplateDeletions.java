@@ -81,9 +81,7 @@ final class TemplateDeletions implements KeyCommandListener {
     static boolean searchesUnder(String prefix, String pattern) {
         String glob = pattern.replaceAll("\\?|\\[[^]]*]", "*");
         for (int separator = glob.indexOf("::"); separator >= 0; separator = glob.indexOf("::", separator + 1)) {
-            String head = glob.substring(0, separator + 2);
-            // A search such as *::lock names no cache.
-            if (PatternMatchUtils.simpleMatch(head, prefix) && (!head.equals("*::") || glob.equals("*::*"))) {
+            if (PatternMatchUtils.simpleMatch(glob.substring(0, separator + 2), prefix)) {
                 return true;
             }
         }

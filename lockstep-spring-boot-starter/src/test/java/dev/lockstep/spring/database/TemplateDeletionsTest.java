@@ -13,11 +13,11 @@ class TemplateDeletionsTest {
         "price?::*,true",
         "[p]rices::1*,true",
         "*::*,true",
-        "*::lock,false",
+        "*::17,true",
         "users::*,false",
         "prices*,false"
     })
-    void aSearchClearsTheCacheThatItNames(String pattern, boolean clears) {
+    void aSearchClearsTheCacheThatItMayMatch(String pattern, boolean clears) {
         assertThat(TemplateDeletions.searchesUnder("prices::", pattern)).isEqualTo(clears);
     }
 }

@@ -18,12 +18,13 @@ import java.util.concurrent.Future;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.springframework.dao.DataAccessException;
 import org.springframework.data.redis.connection.RedisConnection;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 
-/** The transactions of a pipeline go out together, on one connection. */
+/** The connections and round trips that transactions take. */
 @Tag("long")
-class PipelineRoundTripsIT {
+class TransactionConnectionsIT {
 
     private static final byte[] COUNT = "count".getBytes(StandardCharsets.UTF_8);
 
@@ -98,6 +99,23 @@ class PipelineRoundTripsIT {
                 }
                 assertThat(servers.primary().calls("hello")).as("connections").isLessThan(100);
                 assertThat(servers.primary().calls("incr")).isZero();
+            });
+        }
+    }
+
+    @Test
+    void aConnectionCanBeginAgainAfterItsMultiHasFailed() {
+        try (LocalDeployment servers = LocalRedis.standalone().start()) {
+            Applications.runner(servers).run(context -> {
+                try (RedisConnection connection =
+                        context.getBean(RedisConnectionFactory.class).getConnection()) {
+                    connection.watch(COUNT);
+                    servers.primary().command("CLIENT", "KILL", "TYPE", "normal");
+                    assertThatThrownBy(connection::multi).isInstanceOf(DataAccessException.class);
+                    connection.watch(COUNT);
+                    increment(connection);
+                }
+                assertThat(servers.primary().command("GET", "count")).isEqualTo("1");
             });
         }
     }
