@@ -274,9 +274,9 @@ class ClusterCommandsIT {
         cache.primary().sync().mset(manyKeys(10));
         redis.dataNodes().forEach(node -> node.command("CLIENT", "PAUSE", "300"));
         try (Lockstep starting = Lockstep.builder(redis.uri()).connectLater()) {
-            var keys = starting.primary().async().keys("*");
+            var keys = starting.primary().async().dbsize();
             starting.primary().sync().set("later", "1");
-            assertThat(keys.toCompletableFuture().join()).hasSize(10);
+            assertThat(keys.toCompletableFuture().join()).isEqualTo(10);
         }
     }
 

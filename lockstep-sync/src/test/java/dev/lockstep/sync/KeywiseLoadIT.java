@@ -53,7 +53,12 @@ class KeywiseLoadIT {
     void aHotLargeKeyRestsAndIsNamed() throws Exception {
         try (LocalDeployment source = withoutPsync().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
-            script(source, "for i = 1, 200000 do redis.call('ZADD', 'ranking', i, 'player:' .. i) end");
+            // In parts, since one command has only 5 s on a busy machine.
+            for (int first = 1; first <= 10; first++) {
+                script(
+                        source,
+                        "for i = " + first + ", 200000, 10 do redis.call('ZADD', 'ranking', i, 'player:' .. i) end");
+            }
             script(source, "for i = 1, 100000 do redis.call('SADD', 'still', 'player:' .. i) end");
             try (AutoCloseable writes = KeywiseLimitsIT.repeating(source, "ZINCRBY ranking 1 player:7", "INCR n")) {
                 assertThat(between(source, target).preflight().findings())
