@@ -12,10 +12,12 @@ import org.springframework.data.redis.connection.lettuce.LettucePoolingClientCon
  */
 final class TransactionLimit {
 
-    private static final long STALL_MILLIS = 100;
-    private static final int MAX_WAITS = 10;
+    private static final long STALL_MILLIS = 500;
+    private static final int MAX_WAITS = 20;
 
+    /** Not fair, like the pool: a compare-and-set that has queued always finds its value changed. */
     private final Semaphore permits;
+
     private final AtomicLong releases = new AtomicLong();
 
     /** The count of releases at which a caller last saw no progress. Nobody waits until it has risen. */
@@ -23,7 +25,7 @@ final class TransactionLimit {
 
     /** @param maxActive not positive for no limit */
     TransactionLimit(int maxActive) {
-        permits = new Semaphore(maxActive > 0 ? maxActive : Integer.MAX_VALUE, true);
+        permits = new Semaphore(maxActive > 0 ? maxActive : Integer.MAX_VALUE);
     }
 
     static TransactionLimit of(LettuceClientConfiguration configuration) {
@@ -33,7 +35,7 @@ final class TransactionLimit {
                         : 0);
     }
 
-    /** Waits up to a second while other transactions keep ending. Returns whether the caller must {@link #release}. */
+    /** Waits up to ten seconds while other transactions keep ending. Returns whether the caller must {@link #release}. */
     boolean acquire() {
         try {
             for (int waits = 0; waits < MAX_WAITS; waits++) {
