@@ -1,6 +1,8 @@
 package dev.lockstep.spring;
 
 import dev.lockstep.spring.internal.KeyCommandListener;
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisException;
 import io.lettuce.core.api.StatefulConnection;
 import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
@@ -19,6 +21,8 @@ import org.springframework.data.redis.connection.RedisClusterConnection;
 import org.springframework.data.redis.connection.RedisHyperLogLogCommands;
 import org.springframework.data.redis.connection.RedisKeyCommands;
 import org.springframework.data.redis.connection.RedisListCommands;
+import org.springframework.data.redis.connection.RedisNode;
+import org.springframework.data.redis.connection.RedisSentinelConnection;
 import org.springframework.data.redis.connection.RedisServerCommands;
 import org.springframework.data.redis.connection.RedisSetCommands;
 import org.springframework.data.redis.connection.RedisStreamCommands;
@@ -27,6 +31,7 @@ import org.springframework.data.redis.connection.RedisZSetCommands;
 import org.springframework.data.redis.connection.Subscription;
 import org.springframework.data.redis.connection.lettuce.LettuceConnection;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionProvider;
+import org.springframework.data.redis.connection.lettuce.LettuceSentinelConnection;
 
 /** Spring Data's connection over a view, which translates Lockstep's exceptions. */
 final class LockstepConnection extends LettuceConnection {
@@ -302,6 +307,21 @@ final class LockstepConnection extends LettuceConnection {
 
     private <T> T everywhere(Class<T> type, T commands, AcrossSlots.Kind<T> kind) {
         return across == null ? commands : across.also(type, commands, kind);
+    }
+
+    /** For {@code setSentinelConfiguration}. Spring Data would ask the connection provider, which reaches no sentinels. */
+    @Override
+    protected boolean isActive(RedisNode sentinel) {
+        try (RedisClient client = RedisClient.create("redis://" + sentinel.asString())) {
+            return client.connectSentinel().sync().ping().equals("PONG");
+        } catch (RedisException unreachable) {
+            return false;
+        }
+    }
+
+    @Override
+    protected RedisSentinelConnection getSentinelConnection(RedisNode sentinel) {
+        return new LettuceSentinelConnection(sentinel);
     }
 
     @Override

@@ -16,6 +16,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
@@ -26,7 +27,9 @@ import org.springframework.boot.autoconfigure.cache.CacheAutoConfiguration;
 import org.springframework.cache.annotation.EnableCaching;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.support.GenericApplicationContext;
+import org.springframework.data.redis.connection.RedisSentinelConfiguration;
 import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
+import org.springframework.data.redis.connection.lettuce.LettuceConnection;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettucePoolingClientConfiguration;
 
@@ -79,6 +82,18 @@ class SpringDataIT {
     @TestFactory
     Stream<DynamicTest> onACluster() {
         return compared(cluster, BOOTS, MORE_ON_A_CLUSTER);
+    }
+
+    @Test
+    void aConnectionFindsTheSentinelsThatItIsGiven() {
+        Applications.runner(single).run(context -> {
+            try (var connection = (LettuceConnection)
+                    context.getBean(LettuceConnectionFactory.class).getConnection()) {
+                connection.setSentinelConfiguration(new RedisSentinelConfiguration()
+                        .sentinel("127.0.0.1", sentinel.sentinels().get(0).port()));
+                assertThat(connection.getSentinelConnection().masters()).hasSize(1);
+            }
+        });
     }
 
     @TestFactory

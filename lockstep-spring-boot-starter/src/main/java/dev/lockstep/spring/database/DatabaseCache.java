@@ -269,7 +269,7 @@ final class DatabaseCache implements Cache {
                 before.put(key, value);
             }
             keep(call, resolved, value, false);
-        } else if (call != null || !new ManualPut(this, keys.get()).tryFill(key, value)) {
+        } else if (call != null || !new ManualLoad.Put(this, keys.get()).tryFill(key, value)) {
             change(key);
         }
     }

@@ -31,6 +31,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
@@ -239,7 +240,7 @@ public final class ExclusivePath implements Dispatcher {
         Transaction within = transactionOf(command.getType());
         boolean queued = within != null && command.getType() != CommandType.MULTI;
         if (queued) {
-            within.calls.add(call);
+            Objects.requireNonNull(within).calls.add(call);
         }
         trackState(call, open != null);
         Entry entry = new Entry(call, within, command.getType() == CommandType.EXEC ? open : null);

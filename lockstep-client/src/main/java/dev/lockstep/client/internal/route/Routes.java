@@ -216,7 +216,7 @@ public final class Routes {
             only().submit(call);
             return;
         }
-        ShardRoute any = call.slot < 0 ? any() : null;
+        ShardRoute any = call.slot < 0 ? any(turn.getAndIncrement()) : null;
         if (any != null) {
             any.submit(call);
             return;
@@ -273,13 +273,7 @@ public final class Routes {
         return entry instanceof Crossing crossing ? crossing.opened() : (ShardRoute) entry;
     }
 
-    /** A shard for a call that any shard can execute. Prefers a shard whose primary's lane is open. */
-    @Nullable
-    public ShardRoute any() {
-        return any(turn.getAndIncrement());
-    }
-
-    /** As {@link #any()}, with the same shard for the same hash while its lane is open. */
+    /** A shard for a call that any shard can execute: the same for the same hash, while its primary's lane is open. */
     public @Nullable ShardRoute any(int hash) {
         List<ShardRoute> now = shards;
         if (now.isEmpty()) {
