@@ -39,7 +39,7 @@ final class ConnectionSelector {
     private boolean sharedHasCalls;
 
     private boolean ownHasCalls;
-    private boolean exposed;
+    private boolean nativeApiExposed;
 
     /** Whether the pipeline keeps switching between transactions and other calls. Since each switch costs a round trip, it then stays on its own connection. */
     private boolean alternates;
@@ -82,7 +82,7 @@ final class ConnectionSelector {
 
     /** The application holds the native commands, and may call them unseen. */
     void markExposed() {
-        exposed = true;
+        nativeApiExposed = true;
     }
 
     /** Spring Data stops waiting for a pipeline at its first failure, and closing the connection would abort later transactions. */
@@ -113,9 +113,9 @@ final class ConnectionSelector {
     }
 
     private Exclusive<byte[], byte[]> own(byte @Nullable [] key) {
-        if (pipeline != null && !usesOwn() && (sharedHasCalls || exposed)) {
+        if (pipeline != null && !usesOwn() && (sharedHasCalls || nativeApiExposed)) {
             awaitEarlierCalls(pipeline, key);
-            alternates = own != null && !exposed && !sharded.getAsBoolean();
+            alternates = own != null && !nativeApiExposed && !sharded.getAsBoolean();
             sharedHasCalls = key != null && sharded.getAsBoolean(); // other shards may still have some
         }
         if (own != null && !usesOwn() && !own.connection().isOpen()) {
@@ -162,7 +162,7 @@ final class ConnectionSelector {
             closeOwn();
         } else {
             ownHasCalls = true;
-            if (exposed) {
+            if (nativeApiExposed) {
                 beforeSharedCall();
             }
         }
@@ -188,6 +188,13 @@ final class ConnectionSelector {
         } catch (RedisException lost) {
             closeOwn(); // each call reports its outcome when the pipeline is closed
         }
+    }
+
+    private boolean isPipelinePinned() {
+        return alternates
+                && !nativeApiExposed
+                && own != null
+                && own.connection().isOpen();
     }
 
     private boolean usesOwn() {
@@ -225,7 +232,7 @@ final class ConnectionSelector {
         if (used != null
                 && used.connection().isMulti()
                 && Thread.currentThread().equals(owner)
-                && !exposed) {
+                && !nativeApiExposed) {
             used.async().discard().whenComplete((reply, failure) -> release.run());
         } else {
             release.run();
@@ -242,13 +249,7 @@ final class ConnectionSelector {
 
     private @Nullable Object call(Object proxy, Method method, Object @Nullable [] arguments, boolean mayWait)
             throws Throwable {
-        Exclusive<byte[], byte[]> mine = usesOwn()
-                        || (alternates
-                                && !exposed
-                                && own != null
-                                && own.connection().isOpen())
-                ? own
-                : null;
+        Exclusive<byte[], byte[]> mine = usesOwn() || isPipelinePinned() ? own : null;
         if (mine == null && COMMAND_METHODS.contains(method.getName())) {
             beforeSharedCall();
         }

@@ -26,7 +26,8 @@ final class ExclusiveConnector {
      *
      * @param idleSince null if the link is new
      */
-    record Lease(ExclusiveLink link, int slot, @Nullable Long idleSince) {}
+    record BorrowedLink(
+            ExclusiveLink link, int slot, @Nullable Long idleSince) {}
 
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
     private static final long WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
@@ -38,7 +39,7 @@ final class ExclusiveConnector {
     private final boolean mayReuse;
     private final long timeoutNanos;
     private final long deadline;
-    private final CompletableFuture<Lease> result = new CompletableFuture<>();
+    private final CompletableFuture<BorrowedLink> result = new CompletableFuture<>();
     private volatile @Nullable String lastFailure;
     private int misses;
     private int failures;
@@ -52,7 +53,7 @@ final class ExclusiveConnector {
     }
 
     /** Opens a new link. Cancelling the future ends the attempts. */
-    static CompletableFuture<Lease> connect(ClientCore core, int slot, long timeoutNanos) {
+    static CompletableFuture<BorrowedLink> connect(ClientCore core, int slot, long timeoutNanos) {
         ExclusiveConnector connector = new ExclusiveConnector(core, () -> slot, false, timeoutNanos);
         connector.attempt();
         return connector.result;
@@ -63,7 +64,7 @@ final class ExclusiveConnector {
      *
      * @param slotOfKeys -1 without a Redis Cluster. It is asked at each attempt, since a single server may turn out to be one
      */
-    static Lease acquire(ClientCore core, IntSupplier slotOfKeys, long timeoutNanos) {
+    static BorrowedLink acquire(ClientCore core, IntSupplier slotOfKeys, long timeoutNanos) {
         ExclusiveConnector connector = new ExclusiveConnector(core, slotOfKeys, true, timeoutNanos);
         connector.attempt();
         if (!connector.result.isDone()) {
@@ -161,7 +162,7 @@ final class ExclusiveConnector {
                         && shard.primary.isOpenTo(link.identity.process()))
                 : null;
         if (idle != null) {
-            complete(new Lease(idle.connection(), slot, idle.since()));
+            complete(new BorrowedLink(idle.connection(), slot, idle.since()));
         }
         return idle != null;
     }
@@ -173,16 +174,16 @@ final class ExclusiveConnector {
             lastFailure = "new connections did not reach the present primary";
             retryIn(MISSES.nanos(++misses / 2));
         } else {
-            complete(new Lease(new ExclusiveLink(shard, greeted, process, loginId), slot, null));
+            complete(new BorrowedLink(new ExclusiveLink(shard, greeted, process, loginId), slot, null));
         }
     }
 
     /** The link is registered with its shard by now, and so learns of every later change of the primary. */
-    private void complete(Lease lease) {
-        ExclusiveLink link = lease.link;
+    private void complete(BorrowedLink borrowed) {
+        ExclusiveLink link = borrowed.link;
         if (!link.identity.process().equals(link.shard.primary.process())
-                || lease.slot != slotOfKeys.getAsInt()
-                || !result.complete(lease)) {
+                || borrowed.slot != slotOfKeys.getAsInt()
+                || !result.complete(borrowed)) {
             link.close();
             retryIn(POLL_NANOS);
         }

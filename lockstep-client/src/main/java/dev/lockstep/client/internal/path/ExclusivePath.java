@@ -43,7 +43,7 @@ import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** The path of the calls on an exclusive connection. Each has a deadline, and is never repeated. */
+/** The path of the calls on an exclusive connection. None is executed twice. */
 public final class ExclusivePath implements Dispatcher {
 
     /* A transaction must run whole or not at all. The server ensures that for the commands that it refuses itself. But it cannot know
@@ -149,11 +149,11 @@ public final class ExclusivePath implements Dispatcher {
     /** Confined to the event loop. */
     private final Map<String, CompletableFuture<CommandLookup.Flags>> lookups = new HashMap<>();
 
-    private ExclusivePath(ClientCore core, ExclusiveConnector.Lease lease, Policy policy) {
+    private ExclusivePath(ClientCore core, ExclusiveConnector.BorrowedLink borrowed, Policy policy) {
         this.core = core;
-        this.slot = lease.slot();
+        this.slot = borrowed.slot();
         this.policy = policy;
-        this.writer = new ExclusiveWriter(core, lease, this::lost, () -> !closing.get() && isIdle());
+        this.writer = new ExclusiveWriter(core, borrowed, this::lost, () -> !closing.get() && isIdle());
     }
 
     /** Waits for a primary within the policy's timeout; see {@link ExclusiveConnector#acquire}. */
@@ -495,6 +495,7 @@ public final class ExclusivePath implements Dispatcher {
     @Override
     public void close() {
         if (closing.compareAndSet(false, true)) {
+            // Counts first too, since a concurrent MULTI is counted before it begins its transaction.
             if (unanswered.get() == 0 && isIdle() && reusable) {
                 writer.release(watching);
             } else {

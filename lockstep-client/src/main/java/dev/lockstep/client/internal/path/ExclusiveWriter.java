@@ -46,7 +46,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
     private static final long RECENT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final ClientCore core;
-    private final ExclusiveConnector.Lease lease;
+    private final ExclusiveConnector.BorrowedLink borrowed;
     private final Runnable onLoss;
     private final BooleanSupplier isIdle;
     private final Queue<Outgoing> outbox = new ConcurrentLinkedQueue<>();
@@ -77,13 +77,14 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
      * @param onLoss fails the open calls; may run more than once
      * @param isIdle whether no call and no transaction is open
      */
-    ExclusiveWriter(ClientCore core, ExclusiveConnector.Lease lease, Runnable onLoss, BooleanSupplier isIdle) {
+    ExclusiveWriter(
+            ClientCore core, ExclusiveConnector.BorrowedLink borrowed, Runnable onLoss, BooleanSupplier isIdle) {
         this.core = core;
-        this.lease = lease;
+        this.borrowed = borrowed;
         this.onLoss = onLoss;
         this.isIdle = isIdle;
-        this.link = lease.link();
-        this.accepted = lease.idleSince() == null;
+        this.link = borrowed.link();
+        this.accepted = borrowed.idleSince() == null;
         link.lendTo(this);
     }
 
@@ -97,7 +98,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
 
     /** Whether the probe has found a replica, after a transaction was written behind it. */
     boolean isDemoted(ExclusiveLink other) {
-        return demoted && other == lease.link();
+        return demoted && other == borrowed.link();
     }
 
     boolean isRejected(ExclusiveLink other) {
@@ -151,7 +152,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
     }
 
     private void validate(ExclusiveLink target, WriteBatch batch) {
-        if (target != lease.link()) {
+        if (target != borrowed.link()) {
             speculative.forEach(again -> batch.add(again.attempt(target), 0));
             accept(target);
             return;
@@ -190,6 +191,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
         var probe = new AsyncCommand<>(
                 showsRole ? OwnCommand.text(CommandType.INFO, "replication") : OwnCommand.text(CommandType.PING));
         probe.whenComplete((reply, failure) -> {
+            // The search spares the usual reply its parsing.
             demoted = failure == null
                     && showsRole
                     && !reply.contains("role:master")
@@ -211,12 +213,12 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
     }
 
     private long idleSince() {
-        return Objects.requireNonNull(lease.idleSince());
+        return Objects.requireNonNull(borrowed.idleSince());
     }
 
     @Override
     public void onTimer(ExclusiveLink target) {
-        if (!accepted && target == lease.link() && !isRejected(target) && probedAt != null) {
+        if (!accepted && target == borrowed.link() && !isRejected(target) && probedAt != null) {
             if (core.now() - probedAt
                     < core.environment.deployment().socketTimeout().toNanos()) {
                 target.startTimer();
@@ -230,7 +232,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
 
     @Override
     public void onLoss(ExclusiveLink target) {
-        if (closed || (!isRejected(target) && (accepted || target != lease.link()))) {
+        if (closed || (!isRejected(target) && (accepted || target != borrowed.link()))) {
             closed = true;
             onLoss.run();
         } else if (probedAt != null || !outbox.isEmpty()) {
@@ -251,8 +253,8 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
         target.close();
         target.shard.idleExclusives.clear(); // the others have been idle for longer
         target.shard.context.suspect(target.address(), "an idle exclusive connection failed");
-        CompletableFuture<ExclusiveConnector.Lease> next =
-                ExclusiveConnector.connect(core, lease.slot(), first.call().deadline - core.now());
+        CompletableFuture<ExclusiveConnector.BorrowedLink> next =
+                ExclusiveConnector.connect(core, borrowed.slot(), first.call().deadline - core.now());
         replacement = next;
         next.whenComplete((opened, failure) -> {
             if (opened != null) {
