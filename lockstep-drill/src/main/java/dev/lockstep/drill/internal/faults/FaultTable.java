@@ -126,6 +126,8 @@ public final class FaultTable {
     private static final int PROMOTION_POLLS_PER_TRY = 300;
     private static final int PROMOTION_POLLS = 1_500;
     private static final long LOST_NANOS = 300_000_000;
+
+    private static final int LOSS_STEPS = 30;
     private static final int SWITCHOVER_TRIES = 40;
     private static final long SWITCHOVER_PAUSE_NANOS = 500_000_000;
 
@@ -313,7 +315,10 @@ public final class FaultTable {
     private static Runnable loseWrites(FaultRun run) {
         run.inBackground(() -> {
             linksToReplicas(run).forEach(Link::cut);
-            LockSupport.parkNanos(LOST_NANOS);
+            // In steps, so that one pause of this JVM, in which no client writes, does not use up the time.
+            for (int step = 0; step < LOSS_STEPS; step++) {
+                LockSupport.parkNanos(LOST_NANOS / LOSS_STEPS);
+            }
             run.server().kill();
         });
         return () -> {
