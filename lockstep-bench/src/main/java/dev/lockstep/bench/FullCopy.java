@@ -68,7 +68,7 @@ public final class FullCopy {
                 };
                 if (only == 0 || only == data.number()) {
                     empty(source.primary());
-                    try (Jedis jedis = new Jedis("127.0.0.1", source.primary().port())) {
+                    try (Jedis jedis = Servers.jedis(source.primary())) {
                         data.fill(jedis, keys);
                     }
                     evidence.compare(

@@ -42,7 +42,7 @@ public final class KeyByKey {
         Servers servers = new Servers(0, 0);
         try (LocalDeployment source = servers.start();
                 LocalDeployment target = servers.start();
-                Jedis jedis = new Jedis("127.0.0.1", source.primary().port())) {
+                Jedis jedis = Servers.jedis(source.primary())) {
             source.primary().command("CONFIG", "SET", "repl-diskless-sync-delay", "0");
             CopyData.MIXED.fill(jedis, options.number("--keys"));
             Results evidence = new Results("key-by-key", source.serverVersion(), options, out);

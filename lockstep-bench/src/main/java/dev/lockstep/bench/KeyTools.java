@@ -62,7 +62,7 @@ public final class KeyTools {
         Servers servers = new Servers(0, 0);
         try (LocalDeployment source = servers.start();
                 LocalDeployment target = servers.start();
-                Jedis jedis = new Jedis("127.0.0.1", source.primary().port(), 60_000)) {
+                Jedis jedis = Servers.jedis(source.primary())) {
             CopyData.COMPRESSIBLE.fill(jedis, keys - keys / 4);
             jedis.eval(HASHES, 0, String.valueOf(keys / 4));
             Results evidence = new Results("key-tools", source.serverVersion(), options, out);
