@@ -25,6 +25,9 @@ public final class Deadlines {
     private static final long STALL = TimeUnit.MILLISECONDS.toNanos(250);
 
     private static final long AFTER_STALL = TimeUnit.MILLISECONDS.toNanos(30);
+    /** The interval while all open calls block in a server, far from their deadlines, as those of idle queue consumers do. */
+    static final long SLOW_SWEEP_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
     private static final int STRIPES = 4;
 
     /** Ends calls before their deadline. Runs with each sweep, on the timer thread and under no lock. */
@@ -50,6 +53,9 @@ public final class Deadlines {
     private boolean expired;
 
     private volatile long sweptAt;
+
+    /** Written only by the timer thread. */
+    private volatile boolean slowSweepPlanned;
 
     public Deadlines(Scheduler scheduler, Runnable afterExpiry, @Nullable Limiter limiter) {
         this.limiter = limiter;
@@ -94,7 +100,7 @@ public final class Deadlines {
 
     /** Whether a call is open, or was a moment ago. */
     public boolean areOpen() {
-        return sweepPlanned.get();
+        return sweepPlanned.get() || slowSweepPlanned;
     }
 
     /** Whether a call was open within this time, or the client is younger. */
@@ -104,15 +110,40 @@ public final class Deadlines {
 
     private void sweepSoon() {
         if (!sweepPlanned.get() && sweepPlanned.compareAndSet(false, true)) {
-            long plannedAt = scheduler.now();
-            scheduler.later(SWEEP, () -> {
-                if (scheduler.now() - plannedAt > STALL) {
-                    scheduler.later(AFTER_STALL, this::sweep);
-                } else {
+            schedule(SWEEP, this::sweep);
+        }
+    }
+
+    private void sweepSlowly() {
+        if (!slowSweepPlanned) {
+            slowSweepPlanned = true;
+            schedule(SLOW_SWEEP_NANOS, () -> {
+                boolean isOnlySweep = sweepPlanned.compareAndSet(false, true);
+                slowSweepPlanned = false;
+                if (isOnlySweep) {
                     sweep();
                 }
             });
         }
+    }
+
+    private void schedule(long delayNanos, Runnable sweep) {
+        long plannedAt = scheduler.now();
+        scheduler.later(delayNanos, () -> {
+            if (scheduler.now() - plannedAt > STALL) {
+                scheduler.later(AFTER_STALL, sweep);
+            } else {
+                sweep.run();
+            }
+        });
+    }
+
+    /** A durable call is left out, since its deadline moves earlier when the reply arrives. */
+    private static boolean isBlockedInServer(Call call, long now) {
+        return call.sentTo != null
+                && call.deadline - now > 2 * SLOW_SWEEP_NANOS
+                && !call.isDurable()
+                && call.traits.blocks(call.request);
     }
 
     /** Ends the calls that are due before the next sweep, so that none outlives its deadline. */
@@ -122,8 +153,11 @@ public final class Deadlines {
         sweptAt = now;
         List<Call> due = new ArrayList<>();
         synchronized (this) {
-            if (gather() || !open.isEmpty()) { // while calls keep coming, that spares their callers the timer
+            // While calls keep coming, sweeping on spares their callers the timer.
+            if (gather() || !open.stream().allMatch(call -> isBlockedInServer(call, now))) {
                 sweepSoon();
+            } else if (!open.isEmpty()) {
+                sweepSlowly();
             }
             open.removeIf(call -> {
                 boolean done = isDone(call);

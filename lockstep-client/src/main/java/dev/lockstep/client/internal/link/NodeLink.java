@@ -46,6 +46,11 @@ public final class NodeLink implements Call.Carrier {
         /** The oldest attempt has been unanswered for longer than the socket timeout. Repeated while that lasts. */
         void silent(NodeLink link, long forNanos);
 
+        /** Whether commands wait in the server, so that the link need not notice silence at once. */
+        default boolean expectsSilence() {
+            return false;
+        }
+
         /** A silent link has answered. */
         void answering(NodeLink link);
 
@@ -305,7 +310,7 @@ public final class NodeLink implements Call.Carrier {
     private void sweepSoon() {
         if (!sweeping && !inFlight.isEmpty()) {
             sweeping = true;
-            runIn(SWEEP, this::sweep);
+            runIn(traffic.expectsSilence() ? Patience.STEP : SWEEP, this::sweep);
         }
     }
 

@@ -258,6 +258,11 @@ public final class BlockingLane implements CallDestination {
         }
 
         @Override
+        public boolean expectsSilence() {
+            return true;
+        }
+
+        @Override
         public void answering(NodeLink link) {}
 
         @Override

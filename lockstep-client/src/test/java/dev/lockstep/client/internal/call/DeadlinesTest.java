@@ -9,6 +9,7 @@ import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.Request;
 import dev.lockstep.client.internal.history.Floors;
 import dev.lockstep.client.internal.runtime.Scheduler;
+import dev.lockstep.topology.NodeAddress;
 import io.lettuce.core.output.StatusOutput;
 import io.lettuce.core.protocol.AsyncCommand;
 import io.lettuce.core.protocol.Command;
@@ -20,7 +21,7 @@ import org.junit.jupiter.api.Test;
 
 class DeadlinesTest {
 
-    private static final long TIMEOUT = 100 * Deadlines.SWEEP;
+    private static final long TIMEOUT = 1000 * Deadlines.SWEEP;
 
     private final Queue<Runnable> sweeps = new ArrayDeque<>();
     private long now;
@@ -34,7 +35,10 @@ class DeadlinesTest {
 
                 @Override
                 public void later(long nanos, Runnable action) {
-                    sweeps.add(action);
+                    sweeps.add(() -> {
+                        now += nanos;
+                        action.run();
+                    });
                 }
 
                 @Override
@@ -51,7 +55,11 @@ class DeadlinesTest {
             null);
 
     private Call add() {
-        var command = new AsyncCommand<>(new Command<>(CommandType.PING, new StatusOutput<>(UTF8)));
+        return add(CommandType.PING);
+    }
+
+    private Call add(CommandType type) {
+        var command = new AsyncCommand<>(new Command<>(type, new StatusOutput<>(UTF8)));
         Floors floors = Floors.shared((shard, seen, history) -> {});
         Policy policy = new Policy(
                 Freshness.PRIMARY,
@@ -68,7 +76,7 @@ class DeadlinesTest {
 
     private void sweep() {
         assertThat(sweeps).hasSize(1);
-        now += Deadlines.SWEEP;
+
         sweeps.remove().run();
     }
 
@@ -101,5 +109,18 @@ class DeadlinesTest {
         now += 10 * TIMEOUT;
         sweep();
         assertThat(overdue.isDone()).isTrue();
+    }
+
+    @Test
+    void aBlockedCallTakesFewSweepsAndEndsInTime() {
+        Call pop = add(CommandType.BLPOP);
+        pop.send(NodeAddress.parse("127.0.0.1:6379"));
+        int count = 0;
+        for (; !pop.isDone(); count++) {
+            assertThat(deadlines.areOpen()).isTrue();
+            sweep();
+        }
+        assertThat(count).isLessThan(100);
+        assertThat(now).isBetween(pop.deadline - Deadlines.SWEEP, pop.deadline);
     }
 }
