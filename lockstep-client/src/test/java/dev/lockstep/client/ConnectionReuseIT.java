@@ -19,6 +19,8 @@ import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -259,5 +261,36 @@ class ConnectionReuseIT {
                 .filter(line -> line.contains("cmd=blpop"))
                 .map(line -> line.split(" ", 2)[0])
                 .toList();
+    }
+
+    @Test
+    void callsAfterARefusedMultiHaveTheirTimeout() {
+        start(LocalRedis.standalone());
+        clientId();
+        server.command("ACL", "SETUSER", "default", "-multi");
+        for (boolean awaitsRefusal : List.of(true, false)) {
+            try (Exclusive<String, String> own = client.exclusive()) {
+                own.connection().setTimeout(Duration.ofSeconds(1));
+                Future<String> multi = own.async().multi();
+                if (awaitsRefusal) {
+                    assertThatThrownBy(multi::get).hasMessageContaining("NOPERM");
+                }
+                Future<?> pop = own.async().blpop(0, "empty");
+                assertThatThrownBy(() -> pop.get(20, TimeUnit.SECONDS))
+                        .hasCauseInstanceOf(OutcomeUnknownException.class);
+            }
+        }
+    }
+
+    @Test
+    void aFailedReplacementNamesItsCause() {
+        start(LocalRedis.standalone());
+        long id = clientId();
+        try (Exclusive<String, String> own = client.exclusive()) {
+            server.command("CLIENT", "KILL", "ID", Long.toString(id));
+            server.command("ACL", "SETUSER", "default", "-client");
+            own.connection().setTimeout(Duration.ofSeconds(2));
+            assertThatThrownBy(() -> own.sync().watch("count")).hasMessageContaining("NOPERM");
+        }
     }
 }

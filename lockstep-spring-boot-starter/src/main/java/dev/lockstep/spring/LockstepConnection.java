@@ -149,6 +149,15 @@ final class LockstepConnection extends LettuceConnection {
         }
     }
 
+    /** A WATCH by name needs a connection of its own, too. */
+    @Override
+    public @Nullable Object execute(String command, byte[]... arguments) {
+        if (command.strip().equalsIgnoreCase("WATCH") && arguments.length > 0) {
+            begin(arguments[0]);
+        }
+        return super.execute(command, arguments);
+    }
+
     @Override
     public void multi() {
         begin(null);

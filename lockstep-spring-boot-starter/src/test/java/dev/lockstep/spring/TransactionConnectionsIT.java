@@ -119,4 +119,19 @@ class TransactionConnectionsIT {
             });
         }
     }
+
+    @Test
+    void aWatchByNameGuardsTheTransaction() {
+        try (LocalDeployment servers = LocalRedis.standalone().start()) {
+            Applications.runner(servers).run(context -> {
+                try (RedisConnection connection =
+                        context.getBean(RedisConnectionFactory.class).getConnection()) {
+                    connection.execute("watch", COUNT);
+                    servers.primary().command("SET", "count", "7");
+                    increment(connection);
+                }
+                assertThat(servers.primary().command("GET", "count")).isEqualTo("7");
+            });
+        }
+    }
 }

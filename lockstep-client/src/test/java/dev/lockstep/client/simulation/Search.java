@@ -29,6 +29,9 @@ final class Search {
 
     /** Each lost write would be a warning. Null restores the usual level. */
     static void log(Level level) {
+        synchronized (LoggerFactory.class) { // while another thread initialises SLF4J, it hands out substitutes
+            LoggerFactory.getILoggerFactory();
+        }
         ((Logger) LoggerFactory.getLogger("dev.lockstep.client")).setLevel(level);
         ((Logger) LoggerFactory.getLogger("dev.lockstep.topology")).setLevel(level);
     }

@@ -34,6 +34,7 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import reactor.core.scheduler.NonBlocking;
@@ -104,6 +105,9 @@ public final class Call {
 
     /** The shard or crossing that has the call; null until it is routed. */
     private volatile @Nullable CallDestination destination;
+    /** Says why the call is unsent, if its destination cannot know; null for nearly all calls. */
+    public volatile @Nullable Supplier<String> waitReason;
+
     /** Where the call counts as an unanswered write; null if it does not. */
     private volatile @Nullable PendingWrites counted;
 
@@ -419,8 +423,9 @@ public final class Call {
 
     /** Fails the call with the exception that fits its state at that very moment: unsent, unanswered or unconfirmed. */
     public void giveUp(String when, String trouble) {
+        Supplier<String> ownReason = waitReason;
         for (int now = state; now != ENDED; now = state) {
-            RedisException why = why(now, when, trouble);
+            RedisException why = why(now, when, ownReason == null ? trouble : ownReason.get());
             if (STATE.compareAndSet(this, now, ENDED)) {
                 ended(true);
                 if (now == SENT && !command.isDone()) {

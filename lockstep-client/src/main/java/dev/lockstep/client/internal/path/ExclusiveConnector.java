@@ -2,6 +2,7 @@ package dev.lockstep.client.internal.path;
 
 import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.client.NotSentException;
+import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.link.LinkOpener;
 import dev.lockstep.client.internal.primary.IdlePool;
 import dev.lockstep.client.internal.route.ExclusiveLink;
@@ -52,9 +53,10 @@ final class ExclusiveConnector {
         this.deadline = core.now() + timeoutNanos;
     }
 
-    /** Opens a new link. Cancelling the future ends the attempts. */
-    static CompletableFuture<BorrowedLink> connect(ClientCore core, int slot, long timeoutNanos) {
-        ExclusiveConnector connector = new ExclusiveConnector(core, () -> slot, false, timeoutNanos);
+    /** Opens a new link for a call that waits, whose exception then names the cause. Cancelling the future ends the attempts. */
+    static CompletableFuture<BorrowedLink> connect(ClientCore core, int slot, Call waiting) {
+        ExclusiveConnector connector = new ExclusiveConnector(core, () -> slot, false, waiting.deadline - core.now());
+        waiting.waitReason = connector::waitReason;
         connector.attempt();
         return connector.result;
     }
@@ -106,15 +108,20 @@ final class ExclusiveConnector {
             result.completeExceptionally(
                     new NotSentException("No exclusive connection was opened: this Lockstep is closed"));
         } else if (core.now() - deadline > 0) {
-            int slot = slotOfKeys.getAsInt();
-            ShardRoute shard = core.routes.owner(slot);
             result.completeExceptionally(new NoPrimaryException(
-                    "No exclusive connection was opened within " + Durations.text(timeoutNanos) + ": "
-                            + (lastFailure != null
-                                    ? lastFailure
-                                    : (shard == null ? core.routes.destination(Math.max(0, slot)) : shard).trouble())));
+                    "No exclusive connection was opened within " + Durations.text(timeoutNanos) + ": " + waitReason()));
         }
         return result.isDone();
+    }
+
+    private String waitReason() {
+        String failure = lastFailure;
+        if (failure != null) {
+            return failure;
+        }
+        int slot = slotOfKeys.getAsInt();
+        ShardRoute shard = core.routes.owner(slot);
+        return (shard == null ? core.routes.destination(Math.max(0, slot)) : shard).trouble();
     }
 
     private void attempt() {

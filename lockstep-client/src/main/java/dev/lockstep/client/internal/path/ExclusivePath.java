@@ -52,13 +52,25 @@ public final class ExclusivePath implements Dispatcher {
 
     /** One MULTI and the commands after it, up to its EXEC or DISCARD. */
     private static final class Transaction {
+        final Call multi;
+
         /** In the order of their replies to EXEC. */
         final Queue<Call> calls = new ConcurrentLinkedQueue<>();
 
+        /** The queued calls whose timeout has not begun. */
+        final Queue<Call> untimed = new ConcurrentLinkedQueue<>();
+
         volatile boolean mayBeExecuted;
+
+        /** Whether the server has refused the MULTI, and so executes each command at once. */
+        volatile boolean refused;
 
         /** Why a command of the transaction was not sent; null while none is missing. */
         volatile @Nullable Throwable gap;
+
+        Transaction(Call multi) {
+            this.multi = multi;
+        }
 
         void lacks(Throwable why) {
             if (gap == null) {
@@ -236,8 +248,8 @@ public final class ExclusivePath implements Dispatcher {
                     + (closing.get() ? closed : " was lost") + ". Close it, and begin again on another one"));
             return;
         }
-        Transaction open = begun;
-        Transaction within = transactionOf(command.getType());
+        Transaction open = openTransaction();
+        Transaction within = transactionOf(call);
         boolean queued = within != null && command.getType() != CommandType.MULTI;
         if (queued) {
             Objects.requireNonNull(within).calls.add(call);
@@ -251,19 +263,29 @@ public final class ExclusivePath implements Dispatcher {
         if (!call.traits.isRead()) {
             call.fenceIfUnanswered(this::fence);
         }
-        if (!queued) {
+        if (queued) {
+            Objects.requireNonNull(within).untimed.add(call);
+        } else {
             core.deadlines.add(call);
         }
-        if (open != null && within == null) {
+        if (open != null && (within == null || open.refused)) {
             startDeadlines(open, call.deadline);
         }
         closeWhenUnanswered(call);
         writer.add(entry, queued);
     }
 
+    private @Nullable Transaction openTransaction() {
+        Transaction open = begun;
+        if (open != null && open.refused) {
+            begun = null;
+        }
+        return begun;
+    }
+
     /** A queued command has no result before its EXEC, which the application may send at any later time. */
     private void startDeadlines(Transaction ended, long deadline) {
-        for (Call queued : ended.calls) {
+        for (Call queued = ended.untimed.poll(); queued != null; queued = ended.untimed.poll()) {
             queued.deadline = deadline;
             core.deadlines.add(queued);
         }
@@ -324,9 +346,10 @@ public final class ExclusivePath implements Dispatcher {
     }
 
     /** The transaction that the command belongs to. Must be called for each command, in order. */
-    private @Nullable Transaction transactionOf(ProtocolKeyword type) {
+    private @Nullable Transaction transactionOf(Call call) {
+        ProtocolKeyword type = call.command.getType();
         if (type == CommandType.MULTI && begun == null) { // a nested MULTI fails, and the transaction goes on
-            begun = new Transaction();
+            begun = new Transaction(call);
         }
         Transaction current = begun;
         if (current != null && (type == CommandType.EXEC || type == CommandType.DISCARD)) {
@@ -413,9 +436,13 @@ public final class ExclusivePath implements Dispatcher {
             call.failAtProxy(address, error);
             return;
         }
-        if (entry.transaction != null) {
+        if (entry.transaction != null && !entry.transaction.refused) {
             if (error != null) {
                 entry.transaction.calls.remove(call);
+                if (call == entry.transaction.multi) {
+                    entry.transaction.refused = true;
+                    startDeadlines(entry.transaction, call.deadline);
+                }
             }
             reply.deliver(); // the command is only queued; the reply to EXEC counts
             return;
@@ -469,7 +496,7 @@ public final class ExclusivePath implements Dispatcher {
 
     private void fail(Entry entry) {
         NodeAddress address = writer.link().address();
-        if (entry.transaction != null && !entry.transaction.mayBeExecuted) {
+        if (entry.transaction != null && !entry.transaction.mayBeExecuted && !entry.transaction.refused) {
             entry.call.fail(new NotSentException("The transaction on the exclusive connection to " + address
                     + " was not executed: the connection was lost before EXEC. It is safe to begin it again"));
         } else {

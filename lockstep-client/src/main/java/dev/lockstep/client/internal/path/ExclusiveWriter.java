@@ -254,7 +254,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
         target.shard.idleExclusives.clear(); // the others have been idle for longer
         target.shard.context.suspect(target.address(), "an idle exclusive connection failed");
         CompletableFuture<ExclusiveConnector.BorrowedLink> next =
-                ExclusiveConnector.connect(core, borrowed.slot(), first.call().deadline - core.now());
+                ExclusiveConnector.connect(core, borrowed.slot(), first.call());
         replacement = next;
         next.whenComplete((opened, failure) -> {
             if (opened != null) {

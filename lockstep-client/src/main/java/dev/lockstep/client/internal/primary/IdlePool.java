@@ -13,7 +13,10 @@ public final class IdlePool<T> {
 
     static final int MAX_SIZE = 512;
     static final int CORE_SIZE = 8;
-    static final long CORE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(60);
+
+    /** Long, since an open connection stays logged in while a rotated password is being deployed. */
+    static final long CORE_TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(30);
+
     static final long SURPLUS_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     /** A connection, and when it was last used. */
