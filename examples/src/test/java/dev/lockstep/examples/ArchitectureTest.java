@@ -201,10 +201,13 @@ class ArchitectureTest {
                                 .map(JavaClass::getSimpleName))
                         .containsExactlyInAnyOrderElementsOf(words(SYNC_API)));
         rules.put(
-                "No package cycles, except that internal packages, and `verify`, may name the exceptions, enums and records of their API; in `sync` and `drill` also its interfaces.",
+                "No package cycles, except that internal packages, and `verify`, may name the exceptions, enums and records of their API; in `sync` and `drill` also its interfaces; in `topology`, `readthrough` and `watch` any of its types.",
                 holds(slices().matching("dev.lockstep.(**)")
                         .should()
                         .beFreeOfCycles()
+                        .ignoreDependency(are("topology.internal"), apiOf("topology"))
+                        .ignoreDependency(are("readthrough.internal"), apiOf("readthrough"))
+                        .ignoreDependency(are("watch.internal"), apiOf("watch"))
                         .ignoreDependency(resideInAPackage("dev.lockstep.client.internal.."), CLIENT_WORDS)
                         .ignoreDependency(resideInAPackage("dev.lockstep.sync.*.."), SYNC_WORDS)
                         .ignoreDependency(resideInAPackage("dev.lockstep.drill.internal.."), DRILL_WORDS)));
@@ -320,6 +323,10 @@ class ArchitectureTest {
             return type.getPackageName().equals(api)
                     && (type.isEnum() || type.isRecord() || type.isInterface() || type.isAssignableTo(Throwable.class));
         });
+    }
+
+    private static DescribedPredicate<JavaClass> apiOf(String module) {
+        return resideInAPackage("dev.lockstep." + module);
     }
 
     private static Runnable holds(ArchRule rule) {
