@@ -47,11 +47,11 @@ final class CacheAssembly {
      * @param loader null if callers load by themselves
      * @param writers null if the cache is soon-equal
      */
-    <K, V> ReadThrough<K, V> cache(
+    <K, V> CacheComponents<K, V> cache(
             String name,
             String namespace,
             @Nullable Loader<K, V> loader,
-            CacheSpec<V> spec,
+            CacheConfig<V> spec,
             @Nullable WriterTransactions writers)
             throws SQLException {
         boolean neverOlder = writers != null;
@@ -60,7 +60,7 @@ final class CacheAssembly {
                 .codec(RedisEntries.CODEC)
                 .repairing(neverOlder ? RepairPolicy.IGNORE : RepairPolicy.INVALIDATE);
         RedisEntries entries = new RedisEntries(name, view.within(READ_PATIENCE), !neverOlder);
-        CacheSpec.Following following = spec.following();
+        CacheConfig.Following following = spec.following();
         Cells cells = new Cells(name, namespace, following == null ? Naming.LASTING : Naming.within(following.bound()));
         FollowedCache followed = following == null || guard == null
                 ? null
@@ -88,14 +88,14 @@ final class CacheAssembly {
             writer = new Writer(writers, cells, gate, patient, sources.clock(), warnings, WRITE_PATIENCE.toNanos());
         }
         Function<Namespace, Naming> namespaceNaming = loader == null ? namespaceNaming(cells, spec) : null;
-        return new ReadThrough<>(
+        return new CacheComponents<>(
                 cells, namespaceNaming, reads, loads, refreshes, near, writer, view, sources.clock(), warnings);
     }
 
     /** If each change empties the default namespace, its names keep the bound for its children too. */
-    private static Function<Namespace, Naming> namespaceNaming(Cells root, CacheSpec<?> spec) {
+    private static Function<Namespace, Naming> namespaceNaming(Cells root, CacheConfig<?> spec) {
         Naming lasting = Naming.forExpiry(spec.expiryMillis());
-        CacheSpec.Following following = spec.following();
+        CacheConfig.Following following = spec.following();
         if (following == null) {
             return namespace -> lasting;
         }
@@ -133,13 +133,13 @@ final class CacheAssembly {
 
     private synchronized <K, V> @Nullable NearValues<K, V> near(
             Cells cells,
-            CacheSpec<V> spec,
+            CacheConfig<V> spec,
             Gate gate,
             Refreshes<K, V> refreshes,
             RedisEntries entries,
             @Nullable DatabaseGate guard)
             throws SQLException {
-        CacheSpec.NearSpec wanted = spec.near();
+        CacheConfig.NearSpec wanted = spec.near();
         if (guard != null) {
             // Rounded up, since writers wait for whole milliseconds.
             guard.near(

@@ -1,9 +1,10 @@
 package dev.lockstep.readthrough;
 
 import dev.lockstep.nearcache.NearCacheSpec;
+import dev.lockstep.readthrough.CacheConfig.Following;
+import dev.lockstep.readthrough.CacheConfig.NearSpec;
 import dev.lockstep.readthrough.internal.log.Rule;
 import java.time.Duration;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,19 +19,12 @@ import org.jspecify.annotations.Nullable;
 public final class CacheSpec<V> {
 
     private static final Duration MOMENT = Duration.ofMillis(1);
-    private static final Duration CLAIM = Duration.ofSeconds(5);
     private static final Duration USUAL_BOUND = Duration.ofSeconds(10);
     private static final Duration SHORTEST_BOUND = Duration.ofSeconds(1);
     private static final Duration LONGEST_BOUND = Duration.ofHours(1);
     private static final Duration YEAR = Duration.ofDays(365);
 
     private record Times(Duration expiry, Duration absence, Duration load, Duration patience, Duration ahead) {}
-
-    /** The size and the lease of the near cache. */
-    record NearSpec(long entries, Duration lease) {}
-
-    /** Which tables the cache follows, and for how long it may show an old value. */
-    record Following(List<Rule> rules, Duration bound) {}
 
     private final ValueCodec<V> codec;
     private final Agreement agreement;
@@ -201,84 +195,43 @@ public final class CacheSpec<V> {
     /** Checks the settings that depend on each other. */
     void mustFit() {
         if (following != null && agreement != Agreement.NEVER_OLDER) {
-            throw new IllegalArgumentException("A cache that follows " + following.rules + " is " + agreement.id()
+            throw new IllegalArgumentException("A cache that follows " + following.rules() + " is " + agreement.id()
                     + ". Expected never-older, since only that notices a deletion which a failover has lost");
         }
         if (times.ahead.compareTo(times.expiry.multipliedBy(9).dividedBy(10)) >= 0) {
             throw new IllegalArgumentException("refreshAhead is " + times.ahead + ", and expiry " + times.expiry
                     + ": values would be loaded again and again. Expected less than nine tenths of the expiry");
         }
-        if (near != null && agreement == Agreement.NEVER_OLDER && near.lease.compareTo(Lease.LONGEST) > 0) {
-            throw new IllegalArgumentException("The lease of the near cache is " + near.lease
+        if (near != null && agreement == Agreement.NEVER_OLDER && near.lease().compareTo(Lease.LONGEST) > 0) {
+            throw new IllegalArgumentException("The lease of the near cache is " + near.lease()
                     + ", and every transaction that changes the cache would wait that long. Expected at most "
                     + Lease.LONGEST + ", or a cache that is " + Agreement.SOON_EQUAL.id());
         }
     }
 
-    ValueCodec<V> codec() {
-        return codec;
-    }
-
-    Agreement agreement() {
-        return agreement;
-    }
-
-    long expiryMillis() {
-        return times.expiry.toMillis();
-    }
-
-    long absenceMillis() {
-        return times.absence.toMillis();
-    }
-
-    boolean mayBypass() {
-        return bypass;
-    }
-
-    /** Null if not set. */
-    @Nullable
-    Boolean replicas() {
-        return replicas;
-    }
-
-    /** How long a claim lasts unless it is renewed. */
-    long claimMillis() {
-        return Math.min(longestLoadMillis(), CLAIM.toMillis());
-    }
-
-    long longestLoadMillis() {
-        return times.load.toMillis();
-    }
-
-    long patienceNanos() {
-        return times.patience.toNanos();
-    }
-
-    /** 0 if nothing is refreshed. */
-    long aheadMillis() {
-        return times.ahead.toMillis();
-    }
-
-    /** Null unless the cache follows the database's log. */
-    @Nullable
-    Following following() {
-        return following;
-    }
-
-    /** Null if nothing is kept in this JVM. */
-    @Nullable
-    NearSpec near() {
-        return near;
+    CacheConfig<V> toConfig() {
+        return new CacheConfig<>(
+                codec,
+                agreement,
+                times.expiry.toMillis(),
+                times.absence.toMillis(),
+                times.load.toMillis(),
+                times.patience.toNanos(),
+                times.ahead.toMillis(),
+                bypass,
+                replicas,
+                following,
+                near);
     }
 
     @Override
     public String toString() {
         return "CacheSpec[" + agreement.id() + ", expiry " + times.expiry + ", absence " + times.absence
                 + ", longest load " + times.load + ", waits for others " + times.patience
-                + (aheadMillis() == 0 ? "" : ", refreshes " + times.ahead + " ahead")
-                + (following == null ? "" : ", follows " + following.rules + " within " + following.bound)
+                + (times.ahead.toMillis() == 0 ? "" : ", refreshes " + times.ahead + " ahead")
+                + (following == null ? "" : ", follows " + following.rules() + " within " + following.bound())
                 + (bypass ? "" : ", no bypass")
                 + (replicas == null ? "" : replicas ? ", replicas" : ", no replicas")
-                + (near == null ? "" : ", near " + near.entries + " entries, lease " + near.lease) + "]";
+                + (near == null ? "" : ", near " + near.entries() + " entries, lease " + near.lease()) + "]";
     }
 }

@@ -170,11 +170,13 @@ public final class CachedDatabase implements AutoCloseable {
             throw new IllegalArgumentException("A cache needs a name; got \"" + name + "\"");
         }
         spec.mustFit();
-        boolean neverOlder = spec.agreement() == Agreement.NEVER_OLDER;
+        CacheConfig<V> config = spec.toConfig();
+        boolean neverOlder = config.agreement() == Agreement.NEVER_OLDER;
         if (neverOlder) {
             checkRedis();
         }
-        return assembly.cache(name, Namespace.of(namespace).name(), loader, spec, neverOlder ? transactions() : null);
+        return new ReadThrough<>(assembly.cache(
+                name, Namespace.of(namespace).name(), loader, config, neverOlder ? transactions() : null));
     }
 
     /**
@@ -195,7 +197,7 @@ public final class CachedDatabase implements AutoCloseable {
      * @param name identifies it in meters and messages, and is the same in every process that shares it
      */
     public <K, V> ReadThrough<K, V> cacheIn(String namespace, String name, CacheSpec<V> spec) throws SQLException {
-        if (spec.aheadMillis() > 0) {
+        if (spec.toConfig().aheadMillis() > 0) {
             throw new IllegalArgumentException(
                     "The cache " + name + " has refreshAhead, but no loader. Give it one, or do without refreshAhead");
         }

@@ -82,7 +82,7 @@ final class Cells {
 
     /** The format of the values under these keys. */
     @SuppressWarnings("unchecked")
-    <V> ValueCodec<V> codec(CacheSpec<V> spec) {
+    <V> ValueCodec<V> codec(CacheConfig<V> spec) {
         return codec == null ? spec.codec() : (ValueCodec<V>) codec;
     }
 

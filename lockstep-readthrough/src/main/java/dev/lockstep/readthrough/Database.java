@@ -224,12 +224,12 @@ enum Database {
 
     /** The class path location of the SQL file that creates the tables. */
     String migrationFile() {
-        return Database.class.getPackageName().replace('.', '/') + "/" + migration;
+        return "dev/lockstep/readthrough/" + migration;
     }
 
     /** The SQL that makes the tables, to be run by hand or by a tool for migrations; it may run again. */
     String migration() {
-        try (InputStream file = Database.class.getResourceAsStream(migration)) {
+        try (InputStream file = Database.class.getResourceAsStream("/" + migrationFile())) {
             if (file == null) {
                 throw new IllegalStateException(migrationFile()
                         + " is missing from the jar of lockstep-readthrough. Build it with its resources.");

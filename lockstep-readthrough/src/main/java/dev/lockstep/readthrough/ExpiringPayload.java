@@ -9,12 +9,12 @@ package dev.lockstep.readthrough;
 record ExpiringPayload(String payload, long millis) {
 
     /** Shortens each expiry by up to a tenth, so that values that were loaded together do not expire together. */
-    static ExpiringPayload of(String loaded, CacheSpec<?> spec, TimeAndRandom sources) {
+    static ExpiringPayload of(String loaded, CacheConfig<?> spec, TimeAndRandom sources) {
         return of(loaded, Long.MAX_VALUE, spec, sources);
     }
 
     /** @param maxMillis a limit for this value alone */
-    static ExpiringPayload of(String loaded, long maxMillis, CacheSpec<?> spec, TimeAndRandom sources) {
+    static ExpiringPayload of(String loaded, long maxMillis, CacheConfig<?> spec, TimeAndRandom sources) {
         long most = Math.min(maxMillis, Payload.isAbsent(loaded) ? spec.absenceMillis() : spec.expiryMillis());
         if (most == 0) {
             return new ExpiringPayload(loaded, 0);

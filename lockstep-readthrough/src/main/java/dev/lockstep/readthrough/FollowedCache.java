@@ -46,7 +46,7 @@ final class FollowedCache {
     private boolean isProven;
     private long provenAt;
 
-    FollowedCache(Cells cells, CacheSpec.Following following, LongSupplier clock) {
+    FollowedCache(Cells cells, CacheConfig.Following following, LongSupplier clock) {
         this.cells = cells;
         this.rules = following.rules();
         this.bound = following.bound();

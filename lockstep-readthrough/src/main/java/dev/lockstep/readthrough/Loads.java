@@ -46,7 +46,7 @@ final class Loads<K, V> {
     Loads(
             DataSource source,
             Loader<K, V> loader,
-            CacheSpec<V> spec,
+            CacheConfig<V> spec,
             ConnectionChecks checks,
             ReplicaAnswers replicas,
             LongSupplier clock) {

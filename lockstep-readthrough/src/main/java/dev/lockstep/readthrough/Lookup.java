@@ -1,5 +1,6 @@
 package dev.lockstep.readthrough;
 
+import dev.lockstep.readthrough.LookupResult.Claim;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -25,35 +26,16 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Lookup<V> implements AutoCloseable {
 
-    /** The right to fill a key. */
-    interface Claim {
-
-        /** False if another caller is loading or changing the value. */
-        boolean holds();
-
-        void loaded(String payload, long maxMillis);
-
-        void close();
-    }
-
     private final boolean found;
     private final @Nullable V value;
     private final @Nullable ValueCodec<V> codec;
     private @Nullable Claim claim;
 
-    private Lookup(boolean found, @Nullable V value, @Nullable Claim claim, @Nullable ValueCodec<V> codec) {
-        this.found = found;
-        this.value = value;
-        this.claim = claim;
-        this.codec = codec;
-    }
-
-    static <V> Lookup<V> found(@Nullable V value) {
-        return new Lookup<>(true, value, null, null);
-    }
-
-    static <V> Lookup<V> missing(@Nullable Claim claim, ValueCodec<V> codec) {
-        return new Lookup<>(false, null, claim, codec);
+    Lookup(LookupResult<V> result) {
+        found = result.isFound();
+        value = result.value();
+        claim = result.claim();
+        codec = result.codec();
     }
 
     /** Whether the cache knows the value, or that there is none. */

@@ -32,16 +32,16 @@ final class NearEntry<V> {
 
     /** The value for a key with this stamp. For any other key it returns null, or fails as {@link Payload#checked} does. */
     @Nullable
-    Lookup<V> valueFor(String stamp, ValueCodec<V> codec) {
+    LookupResult<V> valueFor(String stamp, ValueCodec<V> codec) {
         String encoded = payload;
         if (encoded != null) {
             V value = Payload.checked(encoded, stamp, codec);
             if (value != null && !codec.isShareable(value)) {
-                return Lookup.found(value);
+                return LookupResult.found(value);
             }
             share(stamp, value);
         }
-        return stamp.equals(sharedStamp) ? Lookup.found(shared) : null;
+        return stamp.equals(sharedStamp) ? LookupResult.found(shared) : null;
     }
 
     private synchronized void share(String stamp, @Nullable V value) {

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 final class NearValues<K, V> implements AutoCloseable {
 
     private final int leaseId;
-    private final CacheSpec<V> spec;
+    private final CacheConfig<V> spec;
     private final Gate gate;
     private final Refreshes<K, V> refreshes;
     private final Tripwires tripwires;
@@ -40,7 +40,7 @@ final class NearValues<K, V> implements AutoCloseable {
     /** @param view of the servers where the values are */
     NearValues(
             Cells cells,
-            CacheSpec<V> spec,
+            CacheConfig<V> spec,
             Gate gate,
             Refreshes<K, V> refreshes,
             Tripwires tripwires,
@@ -50,7 +50,7 @@ final class NearValues<K, V> implements AutoCloseable {
         this.gate = gate;
         this.refreshes = refreshes;
         this.tripwires = tripwires;
-        CacheSpec.NearSpec near = Objects.requireNonNull(spec.near());
+        CacheConfig.NearSpec near = Objects.requireNonNull(spec.near());
         leaseNanos = near.lease().toNanos();
         // Any consistency: the lease bounds what is kept, and replies that are not kept are not used.
         kept = NearCache.over(
@@ -60,7 +60,7 @@ final class NearValues<K, V> implements AutoCloseable {
 
     /** The kept value of a key, if it is valid without contacting a server; else null. */
     @Nullable
-    Lookup<V> find(Cells cells, K key) {
+    LookupResult<V> find(Cells cells, K key) {
         GateState state = gate.now(); // first, so that the state is no older than this read
         if (state == null || !gate.allowsNear(leaseId, leaseNanos)) {
             return null;
@@ -94,7 +94,7 @@ final class NearValues<K, V> implements AutoCloseable {
         if (stamp == null) {
             return null;
         }
-        Lookup<V> found;
+        LookupResult<V> found;
         try {
             found = text.valueFor(stamp, cells.codec(spec));
         } catch (RuntimeException e) {
@@ -122,7 +122,7 @@ final class NearValues<K, V> implements AutoCloseable {
 
     /** The values of those of the keys that have one, in the order of the keys. */
     Map<K, V> getAll(Cells cells, Collection<? extends K> keys, Function<Collection<K>, Map<K, V>> further) {
-        Map<K, Optional<Lookup<V>>> found = new LinkedHashMap<>();
+        Map<K, Optional<LookupResult<V>>> found = new LinkedHashMap<>();
         keys.forEach(key -> found.computeIfAbsent(key, any -> Optional.ofNullable(find(cells, key))));
         List<K> missing = found.entrySet().stream()
                 .filter(one -> one.getValue().isEmpty())

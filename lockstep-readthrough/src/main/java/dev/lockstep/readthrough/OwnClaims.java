@@ -19,13 +19,13 @@ final class OwnClaims {
 
     private record Claim(String text, long since, CompletableFuture<Void> ended) {}
 
-    private final CacheSpec<?> spec;
+    private final CacheConfig<?> spec;
     private final RedisEntries entries;
     private final LongSupplier clock;
     private final ConcurrentMap<String, Claim> claims = new ConcurrentHashMap<>();
     private final AtomicBoolean scheduled = new AtomicBoolean();
 
-    OwnClaims(CacheSpec<?> spec, RedisEntries entries, LongSupplier clock) {
+    OwnClaims(CacheConfig<?> spec, RedisEntries entries, LongSupplier clock) {
         this.spec = spec;
         this.entries = entries;
         this.clock = clock;

@@ -9,13 +9,13 @@ final class ReadCosts {
     private static final long MIN_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
     private final Cells cells;
-    private final CacheSpec<?> spec;
+    private final CacheConfig<?> spec;
     private final LongSupplier clock;
     private final Warnings warnings;
     private final Bypass bypass = new Bypass();
     private volatile long adaptiveWaitNanos = Long.MAX_VALUE;
 
-    ReadCosts(Cells cells, CacheSpec<?> spec, LongSupplier clock, Warnings warnings) {
+    ReadCosts(Cells cells, CacheConfig<?> spec, LongSupplier clock, Warnings warnings) {
         this.cells = cells;
         this.spec = spec;
         this.clock = clock;

@@ -63,29 +63,19 @@ public final class ReadThrough<K, V> {
      * @param near null if nothing is kept in this JVM
      * @param writer null if the cache is soon-equal
      */
-    ReadThrough(
-            Cells cells,
-            @Nullable Function<Namespace, Naming> namespaceNaming,
-            Reads<K, V> reads,
-            Loads<K, V> loads,
-            Refreshes<K, V> refreshes,
-            @Nullable NearValues<K, V> near,
-            @Nullable Writer writer,
-            View<String, String> redis,
-            LongSupplier clock,
-            Warnings warnings) {
+    ReadThrough(CacheComponents<K, V> components) {
         root = this;
         changes = new LongAdder();
-        this.namespaceNaming = namespaceNaming;
-        this.cells = cells;
-        this.loads = loads;
-        this.clock = clock;
-        this.warnings = warnings;
-        this.reads = reads;
-        this.refreshes = refreshes;
-        this.near = near;
-        this.redis = redis;
-        this.writer = writer;
+        namespaceNaming = components.namespaceNaming();
+        cells = components.cells();
+        loads = components.loads();
+        clock = components.clock();
+        warnings = components.warnings();
+        reads = components.reads();
+        refreshes = components.refreshes();
+        near = components.near();
+        redis = components.redis();
+        writer = components.writer();
     }
 
     private ReadThrough(ReadThrough<K, V> root, Cells cells) {
@@ -134,7 +124,7 @@ public final class ReadThrough<K, V> {
      * @throws LoadException if it has to be loaded, and the database or the loader fails, or a never-older cache cannot reach the primary
      */
     public @Nullable V get(K key) {
-        Lookup<V> found = near == null ? null : near.find(cells, key);
+        LookupResult<V> found = near == null ? null : near.find(cells, key);
         return found == null ? reads.get(cells, key) : found.value();
     }
 
@@ -164,14 +154,14 @@ public final class ReadThrough<K, V> {
     }
 
     private Lookup<V> lookUp(K key, Reads.Wait wait) {
-        Lookup<V> found = near == null ? null : near.find(cells, key);
-        return found == null ? reads.claim(cells, key, wait) : found;
+        LookupResult<V> found = near == null ? null : near.find(cells, key);
+        return new Lookup<>(found == null ? reads.claim(cells, key, wait) : found);
     }
 
     /** As {@link #lookUp}, for a caller that will not fill a missing value. Does not wait for other loads. */
     public Lookup<V> peek(K key) {
-        Lookup<V> found = near == null ? null : near.find(cells, key);
-        return found == null ? reads.peek(cells, key) : found;
+        LookupResult<V> found = near == null ? null : near.find(cells, key);
+        return new Lookup<>(found == null ? reads.peek(cells, key) : found);
     }
 
     /** The values of those of the keys that have one, in the order of the keys. What is missing is loaded together. */

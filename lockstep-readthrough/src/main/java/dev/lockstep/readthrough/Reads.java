@@ -38,7 +38,7 @@ final class Reads<K, V> {
         void onHit(Cells cells, K key, String payload);
     }
 
-    private final CacheSpec<V> spec;
+    private final CacheConfig<V> spec;
     private final @Nullable FollowedCache followed;
     private final Gate gate;
     private final RedisEntries entries;
@@ -58,7 +58,7 @@ final class Reads<K, V> {
     private final ReadCosts costs;
     private final Warnings warnings;
 
-    private final class Read implements Lookup.Claim {
+    private final class Read implements LookupResult.Claim {
         final Cells cells;
         final K key;
         final KeyText text;
@@ -321,7 +321,7 @@ final class Reads<K, V> {
     /** @param followed null unless the cache follows the database's log */
     Reads(
             Cells cells,
-            CacheSpec<V> spec,
+            CacheConfig<V> spec,
             @Nullable FollowedCache followed,
             Gate gate,
             RedisEntries entries,
@@ -381,14 +381,14 @@ final class Reads<K, V> {
     }
 
     /** For a caller that loads by itself: the value, or else the claim, unless another reader has that. */
-    Lookup<V> claim(Cells cells, K key, Wait wait) {
+    LookupResult<V> claim(Cells cells, K key, Wait wait) {
         Read read = new Read(cells, key);
         read.waitsAdaptively = wait == Wait.ADAPTIVE;
         for (long pause = FIRST_PAUSE; ; pause = Math.min(2 * pause, LONGEST_PAUSE)) {
             read.send();
             read.receive();
             if (isHit(read)) {
-                return Lookup.found(read.value);
+                return LookupResult.found(read.value);
             }
             ask(List.of(read));
             if (wait == Wait.NONE && read.reading.next() == Reading.Step.AWAIT) {
@@ -398,7 +398,7 @@ final class Reads<K, V> {
                 loads.count.increment();
                 read.loadBegan = sources.clock().getAsLong();
                 read.changes = loads.checks.changesOfPrimary();
-                return Lookup.missing(read, cells.codec(spec));
+                return LookupResult.missing(read, cells.codec(spec));
             }
             if (read.reading.next() == Reading.Step.AWAIT) {
                 read.await(pause, false);
@@ -407,7 +407,7 @@ final class Reads<K, V> {
     }
 
     /** The value if it is there. Sets no claim, and waits for no load. */
-    Lookup<V> peek(Cells cells, K key) {
+    LookupResult<V> peek(Cells cells, K key) {
         Read read = new Read(cells, key);
         boolean tripped =
                 read.tripwire != null && read.reading.next() == Reading.Step.LOOK && !tripwires.isSet(read.tripwire);
@@ -416,10 +416,10 @@ final class Reads<K, V> {
         if (seen != null && read.parentStamp.join() != null) {
             read.reading = seen;
             if (isHit(read)) {
-                return Lookup.found(read.value);
+                return LookupResult.found(read.value);
             }
         }
-        return Lookup.missing(null, cells.codec(spec));
+        return LookupResult.missing(null, cells.codec(spec));
     }
 
     private void run(List<Read> reads) {

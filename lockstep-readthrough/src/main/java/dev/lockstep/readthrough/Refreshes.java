@@ -28,7 +28,7 @@ final class Refreshes<K, V> {
     private static final int MOST_WAITING = 1_000;
 
     private final Cells cells;
-    private final CacheSpec<V> spec;
+    private final CacheConfig<V> spec;
     private final Gate gate;
     private final RedisEntries entries;
     private final Tripwires tripwires;
@@ -40,7 +40,7 @@ final class Refreshes<K, V> {
 
     Refreshes(
             Cells cells,
-            CacheSpec<V> spec,
+            CacheConfig<V> spec,
             Gate gate,
             RedisEntries entries,
             Loads<K, V> loads,

@@ -32,7 +32,7 @@ final class ReplicaAnswers {
     private long searchedAt;
 
     /** @param clear deletes all values of the cache, and does not wait */
-    ReplicaAnswers(String cache, CacheSpec<?> spec, Runnable clear, LongSupplier clock) {
+    ReplicaAnswers(String cache, CacheConfig<?> spec, Runnable clear, LongSupplier clock) {
         this.cache = cache;
         neverOlder = spec.agreement() == Agreement.NEVER_OLDER;
         allowed = spec.replicas();

@@ -20,10 +20,10 @@ final class Tripwires {
     /** No value, so readers of the first release replace it by one of their own. */
     static final String TEXT = "T";
 
-    private final CacheSpec<?> spec;
+    private final CacheConfig<?> spec;
     private final RedisEntries entries;
 
-    Tripwires(CacheSpec<?> spec, RedisEntries entries) {
+    Tripwires(CacheConfig<?> spec, RedisEntries entries) {
         this.spec = spec;
         this.entries = entries;
     }

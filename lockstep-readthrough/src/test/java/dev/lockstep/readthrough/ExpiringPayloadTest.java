@@ -12,7 +12,7 @@ class ExpiringPayloadTest {
 
     private static ExpiringPayload of(String payload, CacheSpec<?> spec, double random) {
         return ExpiringPayload.of(
-                payload, spec, new TimeAndRandom(() -> 0, () -> 1_000_000, () -> random, () -> "word"));
+                payload, TestConfigs.of(spec), new TimeAndRandom(() -> 0, () -> 1_000_000, () -> random, () -> "word"));
     }
 
     @Test

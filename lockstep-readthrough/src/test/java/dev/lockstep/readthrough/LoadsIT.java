@@ -37,7 +37,8 @@ class LoadsIT {
 
     private static Loads<Integer, String> loads(
             DataSource source, Loader<Integer, String> loader, ConnectionChecks checks, LongSupplier clock) {
-        CacheSpec<String> spec = CacheSpec.of(ValueCodec.text()).replicas(true);
+        CacheConfig<String> spec =
+                TestConfigs.of(CacheSpec.of(ValueCodec.text()).replicas(true));
         return new Loads<>(source, loader, spec, checks, new ReplicaAnswers("loads", spec, () -> {}, clock), clock);
     }
 
