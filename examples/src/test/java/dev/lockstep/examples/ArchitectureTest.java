@@ -86,6 +86,8 @@ class ArchitectureTest {
                     + " itself and those named after it: `client`, `copy`, `database`, `faults`, `report`.";
     private static final String DRILLS = "The drills do not name each other: `client`, `copy`, `database`.";
     private static final DescribedPredicate<JavaClass> DRILL_WORDS = wordsOf("dev.lockstep.drill");
+    private static final String READTHROUGH_LAYERS = "Likewise `dev.lockstep.readthrough.internal`:"
+            + " `assembly`, `read`, `follow`, `write`, `gate`, `redis`, `primary`, `jdbc`, `support`, `log`, `protocol`, `format`.";
     private static final String SYNC_API = "Sync SyncSettings SyncListener SyncProgress SyncException SyncMeters"
             + " Preflight Proof CutOver CutOverOrder CutOverListener OrderedCutOver Way Member Existing Verify VerifyListener VerifyProgress VerifyResult Difference Part"
             + " Load KeptKey LoadListener LoadResult Backup BackupListener BackupListing LossCandidate BackupState Restore FileCheck FolderCheck";
@@ -187,6 +189,7 @@ class ArchitectureTest {
                 SYNC_ROOMS, () -> roomsKeepTheirOrder(SYNC_ROOMS, SYNC_WORDS.or(wordsOf("dev.lockstep.sync.verify"))));
         rules.put(SYNC_JOBS, holds(apart("dev.lockstep.sync.internal", SYNC_JOBS)));
         rules.put(DRILL_ROOMS, () -> roomsKeepTheirOrder(DRILL_ROOMS, DRILL_WORDS));
+        rules.put(READTHROUGH_LAYERS, () -> roomsKeepTheirOrder(READTHROUGH_LAYERS, apiOf("readthrough")));
         rules.put(DRILLS, holds(apart("dev.lockstep.drill.internal", DRILLS)));
         rules.put(
                 "The API of `sync` is a fixed list of types. Its other public types outside `internal` are deprecated, and `dev.lockstep.sync` hides none.",

@@ -1,9 +1,11 @@
 package dev.lockstep.readthrough;
 
 import dev.lockstep.nearcache.NearCacheSpec;
-import dev.lockstep.readthrough.CacheConfig.Following;
-import dev.lockstep.readthrough.CacheConfig.NearSpec;
 import dev.lockstep.readthrough.internal.log.Rule;
+import dev.lockstep.readthrough.internal.protocol.Lease;
+import dev.lockstep.readthrough.internal.support.CacheConfig;
+import dev.lockstep.readthrough.internal.support.CacheConfig.Following;
+import dev.lockstep.readthrough.internal.support.CacheConfig.NearSpec;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 

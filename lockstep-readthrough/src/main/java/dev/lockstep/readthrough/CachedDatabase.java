@@ -1,6 +1,15 @@
 package dev.lockstep.readthrough;
 
 import dev.lockstep.client.Lockstep;
+import dev.lockstep.readthrough.internal.assembly.CacheAssembly;
+import dev.lockstep.readthrough.internal.gate.DatabaseGate;
+import dev.lockstep.readthrough.internal.jdbc.Database;
+import dev.lockstep.readthrough.internal.primary.ConnectionChecks;
+import dev.lockstep.readthrough.internal.primary.DatabasePrimary;
+import dev.lockstep.readthrough.internal.primary.PrimarySearch;
+import dev.lockstep.readthrough.internal.support.CacheConfig;
+import dev.lockstep.readthrough.internal.support.TimeAndRandom;
+import dev.lockstep.readthrough.internal.write.WriterTransactions;
 import dev.lockstep.topology.Promise;
 import java.math.BigInteger;
 import java.security.SecureRandom;

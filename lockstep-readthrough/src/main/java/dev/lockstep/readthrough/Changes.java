@@ -1,5 +1,8 @@
 package dev.lockstep.readthrough;
 
+import dev.lockstep.readthrough.internal.redis.Cell;
+import dev.lockstep.readthrough.internal.redis.Cells;
+import dev.lockstep.readthrough.internal.write.Writer;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLTransientException;

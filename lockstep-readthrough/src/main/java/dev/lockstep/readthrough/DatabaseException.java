@@ -8,27 +8,36 @@ import java.sql.SQLException;
  */
 public final class DatabaseException extends SQLException {
 
-    /** The reasons on which callers act. */
-    enum Reason {
+    /**
+     * The reasons on which callers act.
+     *
+     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+     */
+    public enum Reason {
+        /** A table of Lockstep, or one of its rows, is missing. */
         TABLE_MISSING,
+        /** The database user lacks a privilege. */
         RIGHT_MISSING,
+        /** The connection does not lead to the primary. */
         REPLICA,
+        /** Another session has locked Lockstep's lock table. */
         TABLE_LOCKED,
+        /** Any other reason; see the message. */
         OTHER
     }
 
     private final Reason reason;
 
-    DatabaseException(String message) {
+    public DatabaseException(String message) {
         this(Reason.OTHER, message);
     }
 
-    DatabaseException(Reason reason, String message) {
+    public DatabaseException(Reason reason, String message) {
         super(message);
         this.reason = reason;
     }
 
-    DatabaseException(Reason reason, String message, SQLException cause) {
+    public DatabaseException(Reason reason, String message, SQLException cause) {
         super(message, cause.getSQLState(), cause.getErrorCode(), cause);
         this.reason = reason;
     }
@@ -38,7 +47,8 @@ public final class DatabaseException extends SQLException {
         return reason == Reason.TABLE_MISSING;
     }
 
-    Reason reason() {
+    /** The kind of failure. */
+    public Reason reason() {
         return reason;
     }
 }

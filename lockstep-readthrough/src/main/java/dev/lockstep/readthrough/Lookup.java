@@ -1,6 +1,8 @@
 package dev.lockstep.readthrough;
 
-import dev.lockstep.readthrough.LookupResult.Claim;
+import dev.lockstep.readthrough.internal.format.Payload;
+import dev.lockstep.readthrough.internal.read.LookupResult;
+import dev.lockstep.readthrough.internal.read.LookupResult.Claim;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;

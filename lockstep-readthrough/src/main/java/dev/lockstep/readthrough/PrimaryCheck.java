@@ -1,6 +1,12 @@
 package dev.lockstep.readthrough;
 
-import dev.lockstep.readthrough.ConnectionChecks.Asked;
+import dev.lockstep.readthrough.internal.jdbc.MysqlSession;
+import dev.lockstep.readthrough.internal.jdbc.Sql;
+import dev.lockstep.readthrough.internal.primary.ConnectionChecks;
+import dev.lockstep.readthrough.internal.primary.ConnectionChecks.Asked;
+import dev.lockstep.readthrough.internal.primary.DatabasePrimary;
+import dev.lockstep.readthrough.internal.primary.Origin;
+import dev.lockstep.readthrough.internal.primary.PrimarySearch;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.IdentityHashMap;

@@ -2,6 +2,19 @@ package dev.lockstep.readthrough;
 
 import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.View;
+import dev.lockstep.readthrough.internal.assembly.CacheComponents;
+import dev.lockstep.readthrough.internal.follow.FollowedCache;
+import dev.lockstep.readthrough.internal.protocol.Naming;
+import dev.lockstep.readthrough.internal.read.Loads;
+import dev.lockstep.readthrough.internal.read.LookupResult;
+import dev.lockstep.readthrough.internal.read.NearValues;
+import dev.lockstep.readthrough.internal.read.Reads;
+import dev.lockstep.readthrough.internal.read.Refreshes;
+import dev.lockstep.readthrough.internal.redis.Cell;
+import dev.lockstep.readthrough.internal.redis.Cells;
+import dev.lockstep.readthrough.internal.redis.RecentNames;
+import dev.lockstep.readthrough.internal.support.Warnings;
+import dev.lockstep.readthrough.internal.write.Writer;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Collection;
@@ -59,10 +72,6 @@ public final class ReadThrough<K, V> {
     private final @Nullable Writer writer;
     private final LongAdder changes;
 
-    /**
-     * @param near null if nothing is kept in this JVM
-     * @param writer null if the cache is soon-equal
-     */
     ReadThrough(CacheComponents<K, V> components) {
         root = this;
         changes = new LongAdder();

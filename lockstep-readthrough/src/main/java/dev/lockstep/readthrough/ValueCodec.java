@@ -1,5 +1,6 @@
 package dev.lockstep.readthrough;
 
+import dev.lockstep.readthrough.internal.format.JsonCodec;
 import java.nio.charset.StandardCharsets;
 
 /**

@@ -5,6 +5,8 @@ import static org.awaitility.Awaitility.await;
 import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.localdatabase.LocalDatabase;
+import dev.lockstep.readthrough.internal.jdbc.Database;
+import dev.lockstep.readthrough.internal.jdbc.Sql;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.function.Predicate;

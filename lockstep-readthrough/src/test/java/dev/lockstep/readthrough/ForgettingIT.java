@@ -6,6 +6,12 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.localdatabase.LocalDatabase;
+import dev.lockstep.readthrough.internal.jdbc.Database;
+import dev.lockstep.readthrough.internal.jdbc.GateRow;
+import dev.lockstep.readthrough.internal.jdbc.GateTable;
+import dev.lockstep.readthrough.internal.jdbc.Locks;
+import dev.lockstep.readthrough.internal.primary.ConnectionChecks;
+import dev.lockstep.readthrough.internal.primary.PrimarySearch;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;

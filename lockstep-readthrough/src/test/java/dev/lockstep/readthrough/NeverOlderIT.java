@@ -5,6 +5,8 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.readthrough.internal.redis.Cell;
+import dev.lockstep.readthrough.internal.redis.Cells;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;

@@ -8,6 +8,7 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.localdatabase.LocalDatabase;
+import dev.lockstep.readthrough.internal.jdbc.GateTable;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.nio.file.Files;

@@ -1,11 +1,13 @@
 package dev.lockstep.readthrough;
 
+import dev.lockstep.readthrough.internal.support.CacheConfig;
+
 /** Gives the tests of internal packages the settings of a {@link CacheSpec}. */
-final class TestConfigs {
+public final class TestConfigs {
 
     private TestConfigs() {}
 
-    static <V> CacheConfig<V> of(CacheSpec<V> spec) {
+    public static <V> CacheConfig<V> of(CacheSpec<V> spec) {
         return spec.toConfig();
     }
 }

@@ -5,6 +5,8 @@ import static org.awaitility.Awaitility.await;
 import com.zaxxer.hikari.HikariConfig;
 import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.localdatabase.LocalDatabase;
+import dev.lockstep.readthrough.internal.jdbc.Database;
+import dev.lockstep.readthrough.internal.jdbc.Sql;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;
@@ -26,7 +28,7 @@ public final class TestDatabase {
     private static final AtomicInteger NUMBER = new AtomicInteger();
     private static LocalDatabase server;
 
-    final Database kind;
+    public final Database kind;
     final String url;
 
     TestDatabase(String url) {
@@ -94,34 +96,34 @@ public final class TestDatabase {
         return server.url(name);
     }
 
-    static TestDatabase h2() {
+    public static TestDatabase h2() {
         return new TestDatabase("jdbc:h2:mem:test" + NUMBER.incrementAndGet() + ";DB_CLOSE_DELAY=-1");
     }
 
     /** A pool of so many connections, to be closed by its user. */
-    HikariDataSource pool(int connections) {
+    public HikariDataSource pool(int connections) {
         HikariConfig config = new HikariConfig();
         config.setJdbcUrl(url);
         config.setMaximumPoolSize(connections);
         return new HikariDataSource(config);
     }
 
-    Connection open() throws SQLException {
+    public Connection open() throws SQLException {
         return DriverManager.getConnection(url);
     }
 
     /** The same database as another user sees it. */
-    Connection openAs(String user) throws SQLException {
+    public Connection openAs(String user) throws SQLException {
         return kind == Database.H2
                 ? DriverManager.getConnection(url.replaceFirst(";.*", ""), user, "") // the rest is for its owner
                 : DriverManager.getConnection(url.replaceFirst("user=\\w+", "user=" + user));
     }
 
-    void migrate() {
+    public void migrate() {
         runAt(url, statements(kind.migration()).toArray(String[]::new));
     }
 
-    void run(String... statements) {
+    public void run(String... statements) {
         runAt(url, statements);
     }
 
@@ -137,7 +139,7 @@ public final class TestDatabase {
     }
 
     /** Cuts a script as simple tools do: at each semicolon. */
-    static List<String> statements(String script) {
+    public static List<String> statements(String script) {
         return Stream.of(script.replaceAll("(?m)^--.*$", "").split(";", -1))
                 .map(String::strip)
                 .filter(sql -> !sql.isEmpty())

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.lockstep.readthrough.internal.format.Digest;
+import dev.lockstep.readthrough.internal.jdbc.Sql;
 import java.io.IOException;
 import java.io.InputStream;
 import java.math.BigDecimal;

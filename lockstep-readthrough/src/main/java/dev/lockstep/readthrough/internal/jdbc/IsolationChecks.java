@@ -1,0 +1,62 @@
+package dev.lockstep.readthrough.internal.jdbc;
+
+import dev.lockstep.readthrough.DatabaseException;
+import java.sql.Connection;
+import java.sql.SQLException;
+
+/** Checks whether a connection sees the newest commits with each statement, or a snapshot of its transaction. */
+public final class IsolationChecks {
+
+    private IsolationChecks() {}
+
+    /** For a writer's locks, which last as long as its transaction. */
+    static void mustBeInTransaction(Connection connection) throws SQLException {
+        if (connection.getAutoCommit()) {
+            throw new DatabaseException(
+                    "This connection is in autocommit, so that a lock would end with the statement that"
+                            + " takes it. Expected the connection of the transaction that writes. Begin one (setAutoCommit(false),"
+                            + " or @Transactional), and write and evict in it.");
+        }
+    }
+
+    /** For reads of the locks and the gate, which must see what is committed now, and leave no lock behind. */
+    static void mustBeInAutocommit(Connection connection) throws SQLException {
+        if (!connection.getAutoCommit()) {
+            throw new DatabaseException(
+                    "This connection is in a transaction, " + isolation(connection) + ", which may show"
+                            + " what was committed when it began, and keeps each lock until it ends. Expected a connection in"
+                            + " autocommit. Use one of its own, apart from the application's transactions.");
+        }
+    }
+
+    /**
+     * Whether the next load on this connection sees exactly what is committed now, and so may be cached. With READ UNCOMMITTED
+     * it may never be committed. In a transaction of a higher isolation (MySQL's default is one) it may be older; a snapshot
+     * does not say when it was taken, so each one counts as old.
+     */
+    public static boolean isNewest(Connection load) throws SQLException {
+        int isolation = load.getTransactionIsolation();
+        return isolation == Connection.TRANSACTION_READ_COMMITTED
+                || (isolation > Connection.TRANSACTION_READ_COMMITTED && load.getAutoCommit());
+    }
+
+    /** For a load whose value will be cached. */
+    public static void mustBeNewest(Connection load) throws SQLException {
+        if (!isNewest(load)) {
+            throw new DatabaseException(
+                    "This connection is " + isolation(load) + ": what it reads may be older than the last"
+                            + " commit, or not committed at all. Expected READ COMMITTED, or a higher isolation in autocommit, for"
+                            + " what others will be shown. Load on such a connection, or do not put this value into the cache.");
+        }
+    }
+
+    private static String isolation(Connection connection) throws SQLException {
+        return switch (connection.getTransactionIsolation()) {
+            case Connection.TRANSACTION_READ_UNCOMMITTED -> "READ UNCOMMITTED";
+            case Connection.TRANSACTION_READ_COMMITTED -> "READ COMMITTED";
+            case Connection.TRANSACTION_REPEATABLE_READ -> "REPEATABLE READ";
+            case Connection.TRANSACTION_SERIALIZABLE -> "SERIALIZABLE";
+            default -> "of an isolation of its own";
+        };
+    }
+}

@@ -1,0 +1,37 @@
+package dev.lockstep.readthrough.internal.read;
+
+import dev.lockstep.readthrough.ValueCodec;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A cache hit with its value, or a miss. Applications get it as a {@code Lookup}.
+ *
+ * @param value null for a miss, and for a cached absence
+ * @param claim null for a hit, and for a miss that must not be filled
+ * @param codec encodes the value that fills a miss; null for a hit
+ */
+public record LookupResult<V>(
+        boolean isFound,
+        @Nullable V value,
+        @Nullable Claim claim,
+        @Nullable ValueCodec<V> codec) {
+
+    /** The right to fill a key. */
+    public interface Claim {
+
+        /** False if another caller is loading or changing the value. */
+        boolean holds();
+
+        void loaded(String payload, long maxMillis);
+
+        void close();
+    }
+
+    static <V> LookupResult<V> found(@Nullable V value) {
+        return new LookupResult<>(true, value, null, null);
+    }
+
+    static <V> LookupResult<V> missing(@Nullable Claim claim, ValueCodec<V> codec) {
+        return new LookupResult<>(false, null, claim, codec);
+    }
+}

@@ -1,0 +1,149 @@
+package dev.lockstep.readthrough.internal.gate;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import com.zaxxer.hikari.HikariDataSource;
+import dev.lockstep.local.internal.log.LogLines;
+import dev.lockstep.readthrough.DatabaseException;
+import dev.lockstep.readthrough.TestDatabase;
+import dev.lockstep.readthrough.internal.protocol.GateState;
+import dev.lockstep.readthrough.internal.protocol.KnownGate;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.Topology;
+import java.util.BitSet;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** What the gate of a process does when Redis has another history, in a database that is real. */
+class DatabaseGateIT {
+
+    private static final AtomicInteger NUMBER = new AtomicInteger();
+
+    private final TestDatabase database = TestDatabase.h2();
+    private final HikariDataSource pool = database.pool(6);
+    private volatile Topology redis = redis("a".repeat(40), "0".repeat(40));
+
+    @AfterEach
+    void close() {
+        pool.close();
+    }
+
+    private static Topology redis(String history, String parent) {
+        ReplicationInfo told = ReplicationInfo.parse("role:master\r\nmaster_replid:" + history + "\r\nmaster_replid2:"
+                + parent + "\r\nmaster_repl_offset:1000\r\nsecond_repl_offset:900\r\nconnected_slaves:0\r\n");
+        Node primary = new Node(new NodeAddress("localhost", 1), "run", told, true, null, "redis 7.0.15", true);
+        return new Topology(1, List.of(new Shard("one", List.of(SlotRange.ALL), 1, primary, List.of())));
+    }
+
+    private DatabaseGate gate() throws Exception {
+        return new DatabaseGate(pool, () -> redis, System::nanoTime, () -> "n" + NUMBER.incrementAndGet());
+    }
+
+    @Test
+    void theFirstProcessNamesWhatRedisHasAndOthersFindIt() throws Exception {
+        try (DatabaseGate one = gate();
+                DatabaseGate other = gate()) {
+            GateState state = one.last();
+            assertThat(state.at(0).history()).isEqualTo("a".repeat(40));
+            assertThat(other.last()).isEqualTo(state);
+        }
+    }
+
+    @Test
+    void aPromotedReplicaIsNamedSoonUnderANewNumber() throws Exception {
+        try (DatabaseGate one = gate();
+                DatabaseGate other = gate()) {
+            String number = one.last().at(0).number();
+            redis = redis("b".repeat(40), "a".repeat(40));
+            one.notice();
+            await().until(() -> one.last().at(0).history().equals("b".repeat(40)));
+            await().until(() -> other.last().equals(one.last()));
+            assertThat(one.last().at(0).number()).isNotEqualTo(number);
+        }
+    }
+
+    @Test
+    void aClosedGateIsOpenedAgainAndMakesNobodyWaitThen() throws Exception {
+        try (DatabaseGate gate = gate()) {
+            KnownGate closed = gate.close(List.of(5));
+            assertThat(closed.gate().at(0).isClosed()).isTrue();
+            assertThat(gate.close(List.of(5)).gate()).as("is closed already").isEqualTo(closed.gate());
+            await().until(() -> !gate.last().at(0).isClosed());
+            assertThat(gate.fresh().since(0)).isEqualTo(closed.since(0));
+        }
+    }
+
+    @Test
+    void aWriterThatWaitsForTheRowWarnsOnce() throws Exception {
+        String writer = Thread.currentThread().getName();
+        try (LogLines log = new LogLines(DatabaseGate.class.getName());
+                DatabaseGate gate = gate();
+                var holder = database.open()) {
+            holder.setAutoCommit(false);
+            holder.createStatement().execute("select state from lockstep_gate for update");
+
+            assertThatThrownBy(() -> gate.close(List.of(5))).hasMessageContaining("an open transaction holds it");
+
+            assertThat(log.events())
+                    .filteredOn(event -> event.getThreadName().equals(writer))
+                    .hasSize(1);
+        }
+    }
+
+    /** Others opened the gate and closed it again while this process was cut off. Their readers may still trust the open one. */
+    @Test
+    void writersWaitAgainIfTheGateMayHaveBeenOpenMeanwhile() throws Exception {
+        AtomicLong clock = new AtomicLong();
+        try (DatabaseGate gate =
+                new DatabaseGate(pool, () -> redis, clock::get, () -> "n" + NUMBER.incrementAndGet())) {
+            String closed = gate.close(List.of(5)).gate().at(0).number();
+            clock.set(KnownGate.LASTS);
+            database.run("update lockstep_gate set version = version + 2, state = replace(state, ':" + closed
+                    + ":', ':again:')");
+
+            assertThat(gate.fresh().gate().at(0).number()).isEqualTo("again");
+            assertThat(gate.fresh().since(0)).isEqualTo(KnownGate.LASTS);
+        }
+    }
+
+    @Test
+    void locksThatAWriterHasAreNotFree() throws Exception {
+        BitSet locks = BitSet.valueOf(new long[] {0b1101});
+        try (DatabaseGate gate = gate();
+                var writer = database.open()) {
+            assertThat(gate.free(locks)).isEqualTo(locks);
+            writer.setAutoCommit(false);
+            gate.locks().hold(writer, BitSet.valueOf(new long[] {0b100}));
+            assertThat(gate.free(locks)).isEqualTo(BitSet.valueOf(new long[] {0b1001}));
+            writer.commit();
+            assertThat(gate.free(locks)).isEqualTo(locks);
+        }
+    }
+
+    @Test
+    void withoutTheDatabaseNothingCounts() throws Exception {
+        DatabaseGate gate = gate();
+        assertThat(gate.now()).isNotNull();
+        gate.close();
+        await().until(() -> gate.now() == null);
+        assertThat(gate.free(BitSet.valueOf(new long[] {1})).isEmpty()).isTrue();
+        assertThatThrownBy(gate::fresh).hasMessageContaining("closed");
+        assertThat(pool.getHikariPoolMXBean().getActiveConnections()).isZero();
+    }
+
+    @Test
+    void aDatabaseWithoutTheTablesIsRefusedAndKeepsNoConnection() {
+        database.run("drop table lockstep_gate");
+        assertThatThrownBy(this::gate).isInstanceOf(DatabaseException.class).hasMessageContaining("Run the migration");
+        assertThat(pool.getHikariPoolMXBean().getActiveConnections()).isZero();
+    }
+}

@@ -1,0 +1,85 @@
+package dev.lockstep.readthrough.internal.protocol;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.readthrough.internal.protocol.GateDecision.SeenShard;
+import dev.lockstep.topology.SlotRange;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+
+class GateDecisionTest {
+
+    private static final long AT = Long.MAX_VALUE - 5; // a clock may begin anywhere, and pass its end
+    private static final long SOON = AT + 10;
+    private static final long LATER = AT + GateDecision.PATIENCE;
+
+    private static final SlotRange LOWER = new SlotRange(0, 8191);
+    private static final SlotRange UPPER = new SlotRange(8192, 16383);
+
+    private static String decided(String gate, long now, SeenShard... sights) {
+        KnownGate belief = KnownGate.first(GateState.parse(gate), 1, AT - 1, AT);
+        return GateDecision.of(belief, List.of(sights), now, "new").text();
+    }
+
+    private static SeenShard sight(SlotRange slots, String history, @Nullable String parent) {
+        return new SeenShard(slots, history, parent);
+    }
+
+    @Test
+    void leavesWhatIsRight() {
+        assertThat(decided("0:n1:aa", LATER, sight(SlotRange.ALL, "aa", "zz"))).isEqualTo("0:n1:aa");
+    }
+
+    @Test
+    void namesAChildAtOnce() {
+        assertThat(decided("0:n1:aa", SOON, sight(SlotRange.ALL, "bb", "aa"))).isEqualTo("0:new:bb");
+    }
+
+    @Test
+    void hesitatesToReplaceWhatSomebodyHasJustNamed() {
+        assertThat(decided("0:n1:bb", SOON, sight(SlotRange.ALL, "aa", null))).isEqualTo("0:n1:bb");
+        assertThat(decided("0:n1:bb", LATER, sight(SlotRange.ALL, "aa", null))).isEqualTo("0:new:aa");
+    }
+
+    @Test
+    void opensAClosedGateAfterAWhile() {
+        assertThat(decided("0:n1:", SOON, sight(SlotRange.ALL, "aa", null))).isEqualTo("0:n1:");
+        assertThat(decided("0:n1:", LATER, sight(SlotRange.ALL, "aa", null))).isEqualTo("0:new:aa");
+    }
+
+    @Test
+    void givesANewNumberToSlotsThatHaveMoved() {
+        SlotRange kept = new SlotRange(0, 8000);
+        SlotRange grown = new SlotRange(8001, 16383);
+        assertThat(decided("0:n1:aa 8192:n2:bb", LATER, sight(kept, "aa", null), sight(grown, "bb", null)))
+                .isEqualTo("0:n1:aa 8001:new:bb 8192:n2:bb");
+    }
+
+    @Test
+    void leavesSlotsAloneOfWhichItSeesNothing() {
+        assertThat(decided("0:n1:aa 8192:n2:bb", LATER, sight(UPPER, "cc", "bb")))
+                .isEqualTo("0:n1:aa 8192:new:cc");
+    }
+
+    @Test
+    void beginsAnewBeforeTheTextGetsTooLong() {
+        List<GateState.Statement> statements = new ArrayList<>();
+        for (int i = 0; i < GateDecision.MOST_STATEMENTS; i++) {
+            statements.add(new GateState.Statement(2 * i, "n" + i, "aa"));
+        }
+        String gate = new GateState(statements).text();
+        assertThat(decided(gate, LATER, sight(new SlotRange(1, 1), "bb", null)))
+                .isEqualTo("0:new:aa 1:new:bb 2:new:aa");
+    }
+
+    @Test
+    void closesAllThatAPrimaryHasWhoIsAway() {
+        GateState gate = GateState.parse("0:n1:aa 100:n2:bb 200:n3:aa 300:n4:");
+        assertThat(GateDecision.away(gate, List.of(5), "new").text()).isEqualTo("0:new: 100:n2:bb 200:new: 300:n4:");
+        assertThat(GateDecision.away(gate, List.of(400), "new")).isEqualTo(gate);
+        assertThat(GateDecision.away(GateState.NEW, List.of(LOWER.first()), "new"))
+                .isEqualTo(GateState.NEW);
+    }
+}

@@ -1,0 +1,97 @@
+package dev.lockstep.readthrough.internal.protocol;
+
+import static dev.lockstep.readthrough.internal.protocol.World.CACHE;
+import static dev.lockstep.readthrough.internal.protocol.World.KEY;
+import static dev.lockstep.readthrough.internal.protocol.World.OTHER;
+
+import dev.lockstep.readthrough.internal.protocol.Exploration.Steps;
+import dev.lockstep.readthrough.internal.protocol.GateDecision.SeenShard;
+import dev.lockstep.readthrough.internal.protocol.Scope.Trouble;
+import dev.lockstep.readthrough.internal.protocol.World.Node;
+import dev.lockstep.readthrough.internal.protocol.World.Shard;
+import dev.lockstep.topology.SlotRange;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+
+/** Drives {@link GateDecision}, and knows what is believed of the gate. */
+record Gates(Scope scope, Map<GateState, KnownGate> beliefs) {
+
+    private static final long LONG_AFTER = 1L << 60;
+
+    Gates(Scope scope) {
+        this(scope, new HashMap<>());
+    }
+
+    /** A number that slots never had, unless it belongs to a shard. */
+    String number(String history, int version) {
+        return scope.has(Mistake.NUMBER_BY_SHARD)
+                ? "" + 10 * (history.charAt(0) - 'A' + 1) + history.charAt(1)
+                : "" + version;
+    }
+
+    /** Time is the number of changes: a writer waits until no process trusts an older gate. */
+    KnownGate belief(GateState gate) {
+        return beliefs.computeIfAbsent(gate, any -> {
+            Map<String, Long> since = any.statements().stream()
+                    .map(GateState.Statement::number)
+                    .distinct()
+                    .collect(
+                            Collectors.toMap(number -> number, number -> Long.valueOf(number.replaceFirst(".*X", ""))));
+            return new KnownGate(any, 0, 0, since);
+        });
+    }
+
+    /** Any history may be named at any time: how long somebody hesitates is not what makes it right. */
+    void steps(World world, Steps<World> steps) {
+        if (world.version() == scope.changes()) {
+            return;
+        }
+        for (int i = 0; i < world.shards().size(); i++) {
+            Shard shard = world.shards().get(i);
+            SlotRange slots = scope.has(Trouble.CLEARING)
+                    ? (i == 0 ? new SlotRange(KEY, OTHER) : new SlotRange(CACHE, CACHE))
+                    : SlotRange.ALL;
+            if (!scope.has(Trouble.MOVES) || i == world.owner()) {
+                names(world, slots, shard.primary(), steps);
+                if (shard.deposed() != null) {
+                    names(world, slots, shard.deposed(), steps);
+                }
+            }
+        }
+    }
+
+    /** KnownGate.after makes no writer wait for a gate that was closed before: its number says since when. */
+    private String closedSince(GateState gate, SlotRange slots) {
+        boolean closed = gate.within(slots).stream().allMatch(GateState.Statement::isClosed);
+        return closed && !gate.equals(GateState.NEW) ? "X" + belief(gate).since(slots.first()) : "";
+    }
+
+    /** After a switchover that lost nothing, the values of one history stay valid in the next one. */
+    static GateState continued(GateState gate, String history, String next) {
+        return gate.changed(
+                SlotRange.ALL,
+                old -> old.names(history) ? new GateState.Statement(old.from(), old.number(), next) : old);
+    }
+
+    private void names(World world, SlotRange slots, Node node, Steps<World> steps) {
+        GateState gate = world.gate();
+        SeenShard sight = new SeenShard(slots, node.history(), null);
+        String number = number(node.history(), world.version() + 1) + closedSince(gate, slots);
+        GateState next = GateDecision.of(belief(gate), List.of(sight), LONG_AFTER, number);
+        if (!next.equals(gate)) {
+            steps.to(world.withGate(next), "somebody names history %s in the gate: %s", node.history(), next.text());
+        }
+        if (node.planned() != null) {
+            GateState continued = continued(gate, node.planned(), node.history());
+            if (!continued.equals(gate)) {
+                steps.to(
+                        world.withGate(continued),
+                        "history %s continues in the gate: %s",
+                        node.history(),
+                        continued.text());
+            }
+        }
+    }
+}

@@ -1,0 +1,81 @@
+package dev.lockstep.readthrough.internal.protocol;
+
+import static dev.lockstep.readthrough.internal.protocol.World.CACHE;
+import static dev.lockstep.readthrough.internal.protocol.World.KEY;
+
+import dev.lockstep.readthrough.internal.format.Entry;
+import dev.lockstep.readthrough.internal.protocol.Exploration.Invariant;
+import dev.lockstep.readthrough.internal.protocol.Exploration.Steps;
+import dev.lockstep.readthrough.internal.protocol.Scope.Trouble;
+import dev.lockstep.readthrough.internal.protocol.World.Node;
+import dev.lockstep.readthrough.internal.protocol.World.Shard;
+import java.util.LinkedHashSet;
+import java.util.List;
+
+/**
+ * Near caches: each shows what its primary had when that was last heard of, whatever has happened since.
+ *
+ * <p>A reader who remembers the name of the cache has it from there, too. One of them is enough, since none changes anything. A lease is over once every near cache has heard of its primary again.
+ */
+record Nears(Scope scope, Writers writers) {
+
+    void steps(World world, Steps<World> steps) {
+        for (int i = 0; i < world.shards().size(); i++) {
+            Shard shard = world.shards().get(i);
+            hears(world, i, shard.primary(), steps);
+            if (shard.deposed() != null) {
+                hears(world, i, shard.deposed(), steps);
+            }
+        }
+        if (scope.has(Trouble.NEAR)) {
+            for (GateState gate : new LinkedHashSet<>(world.gates())) {
+                show(world, gate, steps);
+            }
+        }
+    }
+
+    private void hears(World world, int i, Node from, Steps<World> steps) {
+        Shard shard = world.shards().get(i);
+        Node near = new Node(
+                from.history(),
+                null,
+                List.of(from.texts().get(KEY), "", from.texts().get(CACHE)));
+        World after = world.with(new Shard(shard.primary(), shard.behind(), shard.deposed(), near), i);
+        steps.to(writers.heard(after, i), "a near cache hears of history %s: %s", from.history(), near.texts());
+    }
+
+    private void show(World world, GateState gate, Steps<World> steps) {
+        Reading reading = Reading.of(gate, KEY, CACHE, "Z");
+        if (reading.next() != Reading.Step.LOOK) {
+            return;
+        }
+        Node atKey = world.shards().get(world.owner()).near();
+        SeenEntry key = seen(atKey, KEY, reading.key().history());
+        SeenEntry cache = scope.has(Trouble.CLEARING)
+                ? seen(world.shards().get(1).near(), CACHE, reading.cache().history())
+                : new SeenEntry(
+                        Entry.name(reading.cache().number(), "G"),
+                        reading.cache().history());
+        Reading told = reading.after(key, cache);
+        if (told.next() != Reading.Step.SHOW) {
+            return;
+        }
+        int value = Readers.valueIn(String.valueOf(told.payload()));
+        if (value < world.committed()) {
+            steps.broken(
+                    Invariant.N,
+                    "a near cache shows %s of history %s, when %s is committed",
+                    value,
+                    atKey.history(),
+                    world.committed());
+        } else if (world.committed() == scope.writers() && world.failovers() == 0) {
+            steps.useful();
+        }
+    }
+
+    private SeenEntry seen(Node near, int cell, String named) {
+        String text = near.texts().get(cell);
+        String history = scope.has(Mistake.KEEPS_NEAR_OF_ANY_HISTORY) ? named : near.history();
+        return new SeenEntry(text.isEmpty() ? null : text, history);
+    }
+}

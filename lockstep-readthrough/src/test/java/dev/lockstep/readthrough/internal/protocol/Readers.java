@@ -1,0 +1,337 @@
+package dev.lockstep.readthrough.internal.protocol;
+
+import static dev.lockstep.readthrough.internal.protocol.World.CACHE;
+import static dev.lockstep.readthrough.internal.protocol.World.KEY;
+
+import dev.lockstep.readthrough.internal.format.Entry;
+import dev.lockstep.readthrough.internal.protocol.Exploration.Invariant;
+import dev.lockstep.readthrough.internal.protocol.Exploration.Steps;
+import dev.lockstep.readthrough.internal.protocol.Scope.Trouble;
+import dev.lockstep.readthrough.internal.protocol.World.Node;
+import dev.lockstep.readthrough.internal.protocol.World.Reader;
+import java.util.LinkedHashSet;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** Drives {@link Reading}, and checks what it shows. */
+record Readers(Scope scope) {
+
+    /** For traces. */
+    private record Found(SeenEntry seen) {
+        @Override
+        public String toString() {
+            return seen.text() == null ? "nothing" : seen.text();
+        }
+    }
+
+    void steps(World world, Steps<World> steps) {
+        readerBegins(world, steps);
+        for (int i = 0; i < world.readers().size(); i++) {
+            reader(world, i, steps);
+        }
+    }
+
+    private void readerBegins(World world, Steps<World> steps) {
+        boolean hasRoom = world.readers().size() < scope.readers();
+        boolean inParts =
+                scope.has(Trouble.SLOW_COMMANDS) || scope.has(Trouble.CLEARING) || scope.has(Mistake.ASKS_BEFORE_CLAIM);
+        String id = world.unusedLetter();
+        for (GateState gate : new LinkedHashSet<>(world.gates())) {
+            Reading reading = Reading.of(gate, KEY, CACHE, id);
+            if (reading.next() != Reading.Step.LOOK) {
+                continue;
+            }
+            Reader reader = new Reader(reading, null, null, world.committed(), false);
+            if (inParts && hasRoom) {
+                steps.to(world.withReaders(World.with(world.readers(), reader)), "reader %s begins", id);
+            }
+            for (Place place : Place.of(world, KEY)) {
+                String text = place.in(world).texts().get(KEY);
+                SeenEntry key = seen(text, place.in(world).history());
+                for (SeenEntry cache : lookAtCache(world, reading)) {
+                    Reading next = reading.after(key, cache);
+                    if (next.next() == Reading.Step.SHOW) {
+                        shown(world, reader, next, place, steps);
+                        if (scope.has(Trouble.REFRESHES) && !inParts && hasRoom) {
+                            World shown = world.withReaders(World.with(world.readers(), refresher(next)));
+                            steps.to(shown, "reader %s is shown a value, and may refresh it", id);
+                        }
+                    } else if (!inParts && hasRoom) {
+                        World claimed = text.isEmpty() ? place.put(world, KEY, reading.text()) : world;
+                        World begun = claimed.withReaders(World.with(claimed.readers(), reader.with(next)));
+                        goOn(
+                                begun,
+                                begun.readers().size() - 1,
+                                steps,
+                                "reader %s finds %s at %s",
+                                id,
+                                new Found(key),
+                                place);
+                    }
+                }
+            }
+        }
+    }
+
+    private static SeenEntry seen(String text, String history) {
+        return new SeenEntry(text.isEmpty() ? null : text, history);
+    }
+
+    /** What a reader may go by. But for when caches are cleared, their name is always there. */
+    private Set<SeenEntry> lookAtCache(World world, Reading reading) {
+        if (!scope.has(Trouble.CLEARING)) {
+            return Set.of(new SeenEntry(
+                    Entry.name(reading.cache().number(), "G"), reading.cache().history()));
+        }
+        Node node = world.primary(1);
+        String text = node.texts().get(CACHE);
+        if (scope.has(Mistake.NAME_WITHOUT_NUMBER) && !text.isEmpty()) {
+            text = Entry.name(reading.cache().number(), text.substring(text.indexOf(':') + 1));
+        }
+        Set<SeenEntry> all = new LinkedHashSet<>(Set.of(seen(text, node.history())));
+        Node remembered = world.shards().get(1).near();
+        if (scope.has(Trouble.REMEMBERED_NAMES)
+                && remembered != null
+                && !remembered.texts().get(CACHE).isEmpty()) {
+            all.add(seen(remembered.texts().get(CACHE), remembered.history()));
+        }
+        return all;
+    }
+
+    /** The invariants, at a read that ends with a value from the cache. */
+    private void shown(World world, Reader reader, Reading reading, Place place, Steps<World> steps) {
+        int value = valueIn(String.valueOf(reading.payload()));
+        boolean newest = reading.key().equals(world.gate().at(KEY)) && !place.isDeposed();
+        if (value > world.committed()) {
+            steps.broken(Invariant.U, "a reader is shown %s, which is not committed", value);
+        }
+        if (value < reader.began()) {
+            Object[] details = {value, place, reader.began()};
+            String what = "a reader is shown %s by %s, and began when %s was committed";
+            if (place.isDeposed()) {
+                steps.broken(Invariant.P, what, details);
+            } else {
+                steps.broken(Invariant.S, what, details);
+                steps.broken(Invariant.R, what, details);
+            }
+            boolean atRest = world.writers().isEmpty()
+                    && world.readers().stream()
+                            .allMatch(other -> other.reading().id().equals(reading.id()));
+            if (newest && atRest) {
+                steps.broken(Invariant.E, what, details);
+            }
+        }
+        boolean allHasHappened = world.committed() == scope.writers() && world.moves() == 0 && world.failovers() == 0;
+        if (newest && allHasHappened && value == world.committed()) {
+            steps.useful();
+        }
+    }
+
+    private void reader(World world, int i, Steps<World> steps) {
+        Reader reader = world.readers().get(i);
+        Reading reading = reader.reading();
+        String id = reading.id();
+        steps.to(without(world, i), "reader %s dies", id);
+        switch (reading.next()) {
+            case LOOK -> look(world, i, steps);
+            case NAME -> replace(world, i, CACHE, steps);
+            case TAKE_OVER, FILL -> replace(world, i, KEY, steps);
+            case SHOW -> mark(world, i, steps);
+            case ASK -> {
+                boolean free = scope.has(Mistake.DOES_NOT_ASK) || scope.has(Mistake.ASKS_AFTER_LOAD) || isFree(world);
+                told(
+                        world,
+                        i,
+                        reading.after(free),
+                        steps,
+                        "reader %s finds the locks " + (free ? "free" : "taken"),
+                        id);
+            }
+            case LOAD -> {
+                int value = scope.has(Mistake.FILLS_FROM_OLD_SNAPSHOT)
+                        ? reader.began()
+                        : scope.has(Mistake.FILLS_OWN_CHANGES) ? world.committed() + 1 : world.committed();
+                told(world, i, reading.after("=" + value), steps, "reader %s loads %s", id, value);
+            }
+            default -> throw new IllegalStateException("Nothing is left to do: " + reading);
+        }
+    }
+
+    /** Whether a reader finds that no writer is under way. */
+    private boolean isFree(World world) {
+        return world.writers().stream()
+                .noneMatch(writer -> writer.locks() && !(writer.clears() && scope.has(Mistake.ASKS_FOR_KEY_ONLY)));
+    }
+
+    /** Looks at the key and at the name of the cache, in any order. */
+    private void look(World world, int i, Steps<World> steps) {
+        Reader reader = world.readers().get(i);
+        Reading reading = reader.reading();
+        boolean early = scope.has(Mistake.ASKS_BEFORE_CLAIM)
+                || (scope.has(Mistake.LOOKS_FOR_NAME_LAST) && reader.key() != null);
+        if (early && !reader.asked()) {
+            if (isFree(world)) {
+                steps.to(with(world, i, reader.asks()), "reader %s finds the locks free", reading.id());
+            }
+            return;
+        }
+        if (reader.key() == null) {
+            for (Place place : Place.of(world, KEY)) {
+                String text = place.in(world).texts().get(KEY);
+                SeenEntry seen = seen(text, place.in(world).history());
+                World claimed = text.isEmpty() ? place.put(world, KEY, reading.text()) : world;
+                looked(claimed, i, seen, reader.cache(), place, steps, "reader %s finds %s at the key, %s");
+            }
+        }
+        if (reader.cache() == null && !(scope.has(Mistake.LOOKS_FOR_NAME_LAST) && reader.key() == null)) {
+            for (SeenEntry seen : lookAtCache(world, reading)) {
+                looked(
+                        world,
+                        i,
+                        reader.key(),
+                        seen,
+                        new Place(1, false),
+                        steps,
+                        "reader %s finds %s as the name of the cache, %s");
+            }
+        }
+    }
+
+    private void looked(
+            World world,
+            int i,
+            @Nullable SeenEntry key,
+            @Nullable SeenEntry cache,
+            Place place,
+            Steps<World> steps,
+            String what) {
+        Reader reader = world.readers().get(i);
+        String id = reader.reading().id();
+        SeenEntry seen = reader.key() == null && key != null ? key : cache;
+        if (key == null || cache == null) {
+            Reader half = new Reader(reader.reading(), key, cache, reader.began(), reader.asked());
+            steps.to(with(world, i, half), what, id, new Found(seen), place);
+            return;
+        }
+        Reading next = reader.reading().after(key, cache);
+        if (next.next() == Reading.Step.SHOW) {
+            shown(world, reader, next, place, steps);
+        }
+        told(world, i, next, steps, what, id, new Found(seen), place);
+    }
+
+    private void replace(World world, int i, int cell, Steps<World> steps) {
+        Reader reader = world.readers().get(i);
+        Reading reading = reader.reading();
+        boolean fills = reading.next() == Reading.Step.FILL;
+        if (fills && scope.has(Mistake.ASKS_AFTER_LOAD) && !reader.asked()) {
+            if (isFree(world)) {
+                steps.to(with(world, i, reader.asks()), "reader %s finds the locks free", reading.id());
+            }
+            return;
+        }
+        for (Place place : Place.of(world, cell)) {
+            String there = place.in(world).texts().get(cell);
+            boolean same = there.equals(reading.expected() == null ? "" : reading.expected());
+            boolean replaces = same
+                    || (fills && scope.has(Mistake.FILLS_WITHOUT_CLAIM))
+                    || (fills && scope.has(Mistake.REFRESHES_WITHOUT_MARK) && payload(there, reading) != null);
+            World after = replaces ? place.put(world, cell, reading.text()) : world;
+            SeenEntry now =
+                    seen(replaces ? reading.text() : there, place.in(world).history());
+            if (fills) {
+                steps.to(
+                        without(after, i),
+                        "reader %s fills: now there is %s at %s",
+                        reading.id(),
+                        new Found(now),
+                        place);
+                continue;
+            }
+            Reading next = reading.after(now);
+            if (next.next() == Reading.Step.SHOW) {
+                shown(world, reader, next, place, steps);
+            }
+            told(
+                    after,
+                    i,
+                    next,
+                    steps,
+                    "reader %s wants to replace that: now there is %s at %s",
+                    reading.id(),
+                    new Found(now),
+                    place);
+        }
+    }
+
+    /** Was shown a value, and may refresh it: which one it was does not matter. */
+    private static Reader refresher(Reading shown) {
+        Reading reading =
+                new Reading(Reading.Step.SHOW, shown.key(), shown.cache(), shown.id(), null, shown.atCache(), null);
+        return new Reader(reading, null, null, 0, false);
+    }
+
+    /** Puts a mark into whatever value is there: values repeat, so it may look the same as the one that was shown. */
+    private void mark(World world, int i, Steps<World> steps) {
+        Reader reader = world.readers().get(i);
+        Reading shown = reader.reading();
+        if (scope.has(Mistake.LOADS_BEFORE_MARK) && shown.payload() == null) {
+            String loaded = "=" + world.committed();
+            Reading early =
+                    new Reading(shown.next(), shown.key(), shown.cache(), shown.id(), null, shown.atCache(), loaded);
+            steps.to(with(world, i, reader.with(early)), "reader %s loads %s", shown.id(), world.committed());
+            return;
+        }
+        for (Place place : Place.of(world, KEY)) {
+            String there = place.in(world).texts().get(KEY);
+            String payload = payload(there, shown);
+            if (payload != null) {
+                Reading same = new Reading(
+                        shown.next(), shown.key(), shown.cache(), shown.id(), there, shown.atCache(), payload);
+                Reading marks = same.refresh(0);
+                SeenEntry now = seen(marks.text(), place.in(world).history());
+                World after = scope.has(Mistake.REFRESHES_WITHOUT_MARK) ? world : place.put(world, KEY, marks.text());
+                Reading next = marks.after(now);
+                boolean early = next.next() == Reading.Step.LOAD && shown.payload() != null;
+                Reading knows = early ? next.after(shown.payload()) : next;
+                told(after, i, knows, steps, "reader %s marks the value at %s: %s", shown.id(), place, there);
+            }
+        }
+    }
+
+    /** The payload of a value that counts for a reader; else null. */
+    private static @Nullable String payload(String there, Reading reading) {
+        String name = Entry.nameIn(reading.atCache(), reading.cache().number());
+        return Entry.payload(there, reading.key().number(), String.valueOf(name));
+    }
+
+    /** The number of the commit that it shows. */
+    static int valueIn(String payload) {
+        return Integer.parseInt(payload.substring(payload.indexOf('=') + 1));
+    }
+
+    private void told(World world, int i, Reading next, Steps<World> steps, String what, Object... details) {
+        goOn(with(world, i, world.readers().get(i).with(next)), i, steps, what, details);
+    }
+
+    /** A reader that has nothing more to do in the cache is gone. */
+    private void goOn(World world, int i, Steps<World> steps, String what, Object... details) {
+        Reader reader = world.readers().get(i);
+        World after = switch (reader.reading().next()) {
+            case SHOW -> scope.has(Trouble.REFRESHES) ? with(world, i, refresher(reader.reading())) : without(world, i);
+            case AWAIT, LEAVE -> without(world, i);
+            case ASK ->
+                reader.asked() ? with(world, i, reader.with(reader.reading().after(true))) : world;
+            default -> world;
+        };
+        steps.to(after, what, details);
+    }
+
+    private static World with(World world, int i, Reader reader) {
+        return world.withReaders(World.replaced(world.readers(), i, reader));
+    }
+
+    private static World without(World world, int i) {
+        return world.withReaders(World.without(world.readers(), i));
+    }
+}
