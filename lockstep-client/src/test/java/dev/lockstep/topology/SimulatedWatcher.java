@@ -33,7 +33,7 @@ public final class SimulatedWatcher implements TopologySource {
         this.network = new ProbeSockets.Network(scheduler, connect);
         this.context = new ProbeContext(
                 deployment,
-                new Dialer(deployment, ProbeSockets.CLIENT, true),
+                new Dialer(deployment, ProbeSockets.CLIENT, true, Deployment::asCluster, Deployment::withoutGreeting),
                 ProbeSockets.CLIENT,
                 ProbeSockets.CLIENT,
                 this::execute,
@@ -41,8 +41,9 @@ public final class SimulatedWatcher implements TopologySource {
                 new HistoryGraph(),
                 new NodeAliases(),
                 new SharedValues(),
-                new ClientPace(deployment, callsWait, () -> true, scheduler.now()),
-                false);
+                new ClientPace(deployment, deployment.hasHeartbeat(), callsWait, () -> true, scheduler.now()),
+                false,
+                deployment.firstSeedWrites());
         this.observation = new Observation(context, (before, after) -> {
             if (after.version() != before.version()) {
                 listener.accept(after);

@@ -18,19 +18,23 @@ final class AdminConnections implements AutoCloseable {
 
     private static final Duration CLOSED = Duration.ofSeconds(1);
 
-    private final TopologyWatcher watcher;
+    private final Dialer dialer;
+    private final RedisClient dataNodeClient;
+    private final RedisClient sentinelClient;
     private final @Nullable String name;
     private final Map<NodeAddress, AdminConnection> dataNodes = new HashMap<>();
     private final Map<NodeAddress, AdminConnection> sentinels = new HashMap<>();
 
     /** @param name what data nodes show of these connections in {@code CLIENT LIST}; null for the deployment's own name */
-    AdminConnections(TopologyWatcher watcher, @Nullable String name) {
-        this.watcher = watcher;
+    AdminConnections(Dialer dialer, RedisClient dataNodeClient, RedisClient sentinelClient, @Nullable String name) {
+        this.dialer = dialer;
+        this.dataNodeClient = dataNodeClient;
+        this.sentinelClient = sentinelClient;
         this.name = name;
     }
 
     Deployment deployment() {
-        return watcher.deployment();
+        return dialer.deployment();
     }
 
     AdminConnection dataNode(NodeAddress address) {
@@ -43,7 +47,7 @@ final class AdminConnections implements AutoCloseable {
         if (name != null) {
             uri.setClientName(name);
         }
-        return connection(address.toString(), watcher.client(), uri, ConnectionStyle.toDataNode(deployment()));
+        return connection(address.toString(), dataNodeClient, uri, ConnectionStyle.toDataNode(deployment()));
     }
 
     AdminConnection sentinel(NodeAddress address) {
@@ -51,7 +55,7 @@ final class AdminConnections implements AutoCloseable {
                 address,
                 a -> connection(
                         "sentinel " + a,
-                        watcher.sentinelClient(),
+                        sentinelClient,
                         deployment().sentinelNode(a),
                         ConnectionStyle.toSentinel(deployment())));
     }

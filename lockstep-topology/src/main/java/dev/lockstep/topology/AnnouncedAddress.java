@@ -19,16 +19,18 @@ final class AnnouncedAddress {
     static Node explained(Node node, @Nullable ReplicationInfo leads, Deployment deployment) {
         String problem = String.valueOf(node.problem());
         if (leads != null && isInStep(leads, node.address())) {
-            return node.explained(
-                    "it " + problem(node.address(), problem, deployment.mode() == Deployment.Mode.CLUSTER));
+            return withProblem(
+                    node, "it " + problem(node.address(), problem, deployment.mode() == Deployment.Mode.CLUSTER));
         }
         // Servers that were set up on one machine name each other by a loopback address, which fails from elsewhere.
         boolean elsewhere =
                 node.address().isLoopback() && deployment.seeds().stream().noneMatch(NodeAddress::isLoopback);
         return elsewhere
-                ? node.explained(problem
-                        + ". The other servers name this address, which cannot be reached from here: let"
-                        + " the server announce one that clients reach, or add addressTranslation to the URI")
+                ? withProblem(
+                        node,
+                        problem
+                                + ". The other servers name this address, which cannot be reached from here: let"
+                                + " the server announce one that clients reach, or add addressTranslation to the URI")
                 : node;
     }
 
@@ -55,5 +57,17 @@ final class AnnouncedAddress {
                 + ". Add addressTranslation=" + announced + "=HOST:PORT to the URI, with the address by which you reach"
                 + " it, or set its " + (cluster ? "cluster" : "replica")
                 + "-announce-ip to an address that all clients reach";
+    }
+
+    /** A copy of the node with another description of its problem. */
+    static Node withProblem(Node node, String problem) {
+        return new Node(
+                node.address(),
+                node.runId(),
+                node.info(),
+                node.reachable(),
+                problem,
+                node.version(),
+                node.promotable());
     }
 }

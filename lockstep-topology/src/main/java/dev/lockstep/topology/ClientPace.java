@@ -25,6 +25,9 @@ final class ClientPace implements Pace {
     /** A turn looks at every node, so one turn takes all answers that come this soon after the polls. */
     private static final long LINGER = Duration.ofMillis(5).toNanos();
 
+    /** Whether the user has set the heartbeat, which then overrides the slower intervals. */
+    private final boolean hasHeartbeat;
+
     private final long atRest;
     private final BooleanSupplier callsWait;
     private final BooleanSupplier inUse;
@@ -32,10 +35,12 @@ final class ClientPace implements Pace {
     /** Of the primary that was counted last. */
     private volatile int connections = PollBudget.UNKNOWN;
 
-    ClientPace(Deployment deployment, BooleanSupplier callsWait, BooleanSupplier inUse, long now) {
-        this.atRest = deployment.hasHeartbeat() ? deployment.heartbeat().toNanos() : AT_REST;
+    ClientPace(
+            Deployment deployment, boolean hasHeartbeat, BooleanSupplier callsWait, BooleanSupplier inUse, long now) {
+        this.atRest = hasHeartbeat ? deployment.heartbeat().toNanos() : AT_REST;
+        this.hasHeartbeat = hasHeartbeat;
         this.callsWait = callsWait;
-        this.inUse = deployment.hasHeartbeat() ? () -> true : inUse;
+        this.inUse = hasHeartbeat ? () -> true : inUse;
         this.startedAt = now;
     }
 
@@ -75,7 +80,7 @@ final class ClientPace implements Pace {
     @Override
     public long inOutage(Deployment deployment, long away, int atNode) {
         long shared = PollBudget.poll(away, callsWait.getAsBoolean(), atNode);
-        return deployment.hasHeartbeat() ? Math.min(atRest, shared) : shared;
+        return hasHeartbeat ? Math.min(atRest, shared) : shared;
     }
 
     @Override

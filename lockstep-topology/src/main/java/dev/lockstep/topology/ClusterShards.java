@@ -168,7 +168,7 @@ final class ClusterShards implements Shards {
             if (node.address() != null) {
                 listed.add(node.address());
                 // The host name is unreachable, or leads to another node, so the IP address is probed too.
-                if (node.alias() != null && node.alias().isNumeric() && isMissed(node)) {
+                if (node.alias() != null && Hosts.isNumeric(node.alias().host()) && isMissed(node)) {
                     listed.add(node.alias());
                 }
             }
@@ -339,7 +339,7 @@ final class ClusterShards implements Shards {
                 .map(NodeProbe::nodeTimeout)
                 .filter(Objects::nonNull)
                 .max(Comparator.naturalOrder())
-                .map(FailoverTiming::ofCluster)
+                .map(FailoverEstimates::ofCluster)
                 .orElse(null);
     }
 }

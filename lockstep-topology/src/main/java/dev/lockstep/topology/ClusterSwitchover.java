@@ -50,7 +50,7 @@ final class ClusterSwitchover {
             Shard shard = shard(topology, wanted);
             Node primary = shard.primary();
             if (primary == null || !primary.reachable()) {
-                throw SwitchoverException.refused("the primary of shard " + shard.name()
+                throw SwitchoverErrors.refused("the primary of shard " + shard.name()
                         + " does not answer; that needs a failover, not a switchover");
             }
             NodeAddress target = wanted == null ? foremost(shard) : wanted;
@@ -69,7 +69,7 @@ final class ClusterSwitchover {
                 .toList();
         long present = voters.stream().filter(ClusterSwitchover::isLed).count();
         if (present * 2 <= voters.size()) {
-            throw SwitchoverException.refused("only " + present + " of " + voters.size()
+            throw SwitchoverErrors.refused("only " + present + " of " + voters.size()
                     + " primaries answer, and a majority has to vote; bring them back");
         }
     }
@@ -84,18 +84,18 @@ final class ClusterSwitchover {
             if (shards.size() == 1) {
                 return shards.get(0);
             }
-            throw SwitchoverException.refused("the cluster has " + shards.size()
+            throw SwitchoverErrors.refused("the cluster has " + shards.size()
                     + " shards; say which replica shall be primary: " + replicas(shards));
         }
         for (Shard shard : shards) {
             if (shard.primary() != null && shard.primary().address().equals(wanted)) {
-                throw SwitchoverException.refused(wanted + " is the primary of its shard already");
+                throw SwitchoverErrors.refused(wanted + " is the primary of its shard already");
             }
             if (shard.replicas().stream().anyMatch(replica -> replica.address().equals(wanted))) {
                 return shard;
             }
         }
-        throw SwitchoverException.refused(
+        throw SwitchoverErrors.refused(
                 wanted + " is not a replica of the cluster; its replicas are " + replicas(shards));
     }
 
@@ -121,7 +121,7 @@ final class ClusterSwitchover {
         return offsets.entrySet().stream()
                 .max(Map.Entry.comparingByValue())
                 .map(Map.Entry::getKey)
-                .orElseThrow(() -> SwitchoverException.refused(
+                .orElseThrow(() -> SwitchoverErrors.refused(
                         "shard " + shard.name() + " has no replica that answers; add one, or bring it back"));
     }
 
@@ -137,7 +137,7 @@ final class ClusterSwitchover {
         ReplicationInfo copy = run.replication(target);
         String objection = ReplicaCheck.objection(old, leads, target, copy);
         if (leads.role() != Role.PRIMARY || objection != null) {
-            throw SwitchoverException.refused(
+            throw SwitchoverErrors.refused(
                     objection != null ? "replica " + target + " " + objection : old + " says that it is a replica");
         }
         String hidden = new FollowTrial(run.connections()).check(old, List.of(target), others);
@@ -207,7 +207,7 @@ final class ClusterSwitchover {
         boolean agree = run.await(NEWS_OF_SLOTS, () -> {
             String primary = run.dataNode(old).ask("CLUSTER", "NODES");
             if (!NodeLine.movingSlots(primary).isEmpty()) {
-                throw SwitchoverException.refused("slots are being moved to or from " + old
+                throw SwitchoverErrors.refused("slots are being moved to or from " + old
                         + "; finish that first (redis-cli --cluster fix, if it was broken off)");
             }
             String replica = run.dataNode(target).ask("CLUSTER", "NODES");
@@ -215,7 +215,7 @@ final class ClusterSwitchover {
             return objection[0] == null;
         });
         if (!agree) {
-            throw SwitchoverException.refused("replica " + target + " " + objection[0] + ", within "
+            throw SwitchoverErrors.refused("replica " + target + " " + objection[0] + ", within "
                     + NEWS_OF_SLOTS.toSeconds() + " s; is it cut off from other nodes?");
         }
     }

@@ -4,10 +4,6 @@ import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisCredentials;
 import io.lettuce.core.RedisCredentialsProvider;
 import io.lettuce.core.RedisURI;
-import io.lettuce.core.SocketOptions;
-import io.lettuce.core.SslOptions;
-import io.lettuce.core.TimeoutOptions;
-import io.lettuce.core.protocol.ProtocolVersion;
 import io.netty.handler.ssl.SslContextBuilder;
 import java.time.Duration;
 import java.util.List;
@@ -16,7 +12,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
-import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
@@ -56,7 +51,12 @@ public final class Deployment {
 
     /** As {@link #parse(String)} with the given environment. */
     public static Deployment parse(String uri, Map<String, String> environment) {
-        return new DeploymentUri(uri).read(environment);
+        DeploymentUri.Parsed parsed = new DeploymentUri(uri).read(environment);
+        Builder builder = parsed.builder();
+        builder.login = parsed.login();
+        builder.sentinelLogin = parsed.sentinelLogin();
+        builder.firstSeedWrites = parsed.hasReaderEndpoint();
+        return builder.keyPassword(parsed.keyPassword()).build();
     }
 
     /** A builder with every default and no seed. */
@@ -115,10 +115,6 @@ public final class Deployment {
     /** Asks {@link #credentials()} for the user and password of a new connection to a data node. */
     public CompletableFuture<RedisCredentials> resolveCredentials() {
         return settings.login.credentials().resolve(settings.connectTimeout);
-    }
-
-    Login login() {
-        return settings.login;
     }
 
     Login sentinelLogin() {
@@ -222,12 +218,12 @@ public final class Deployment {
 
     /** What Lettuce needs to connect to one data node of this deployment. */
     public RedisURI dataNode(NodeAddress address) {
-        return uri(address, settings.login, settings.tls, settings.database);
+        return LettuceSettings.uri(this, address, settings.login, settings.tls, settings.database);
     }
 
     /** What Lettuce needs to connect to one sentinel of this deployment. */
     public RedisURI sentinelNode(NodeAddress address) {
-        return uri(address, settings.sentinelLogin, sentinelTls(), 0);
+        return LettuceSettings.uri(this, address, settings.sentinelLogin, sentinelTls(), 0);
     }
 
     /** One sentinel as a single server, to which this process speaks as it does to the sentinels of this deployment. */
@@ -242,27 +238,6 @@ public final class Deployment {
         server.sentinelTlsDiffers = false;
         server.primaryName = null;
         return server.build();
-    }
-
-    private RedisURI uri(NodeAddress address, Login login, @Nullable Tls tls, int database) {
-        // The timeout of a RedisURI bounds the handshake: a frozen server accepts connections and never answers.
-        RedisURI.Builder uri = RedisURI.builder()
-                .withHost(address.host())
-                .withPort(address.port())
-                .withDatabase(database)
-                .withTimeout(settings.connectTimeout);
-        if (settings.clientName != null && settings.greeted) {
-            uri.withClientName(settings.clientName);
-        }
-        if (tls != null) {
-            uri.withSsl(true).withVerifyPeer(tls.verifyPeer());
-        }
-        RedisURI built = login.credentials().addTo(uri, settings.connectTimeout).build();
-        if (!settings.greeted || !NewerLettuceOptions.TOLERATES_REFUSED_SETINFO) {
-            built.setLibraryName("");
-            built.setLibraryVersion("");
-        }
-        return built;
     }
 
     /**
@@ -281,46 +256,18 @@ public final class Deployment {
     }
 
     private ClientOptions options(@Nullable Consumer<SslContextBuilder> keys) {
-        ClientOptions.Builder options = ClientOptions.builder()
-                .autoReconnect(false)
-                .disconnectedBehavior(ClientOptions.DisconnectedBehavior.REJECT_COMMANDS)
-                .timeoutOptions(TimeoutOptions.create())
-                // HELLO was answered already; PING would keep a node that is loading its data from being observed
-                .pingBeforeActivateConnection(false)
-                .socketOptions(SocketOptions.builder()
-                        .connectTimeout(settings.connectTimeout)
-                        .keepAlive(true)
-                        .tcpNoDelay(true)
-                        .build());
-        NewerLettuceOptions.applyTo(options);
-        if (!settings.greeted) {
-            options.protocolVersion(ProtocolVersion.RESP2);
-        }
-        if (settings.login.isRenewed() || settings.sentinelLogin.isRenewed()) {
-            options.reauthenticateBehavior(ClientOptions.ReauthenticateBehavior.ON_NEW_CREDENTIALS);
-        }
-        if (keys != null) {
-            options.sslOptions(SslOptions.builder()
-                    .jdkSslProvider()
-                    .handshakeTimeout(settings.connectTimeout)
-                    .sslContext(keys)
-                    .build());
-        }
-        return options.build();
+        return LettuceSettings.options(this, settings.login.isRenewed() || settings.sentinelLogin.isRenewed(), keys);
     }
 
     /** The URI of this deployment, passwords masked; settings that only a builder has are left out. */
     @Override
     public String toString() {
-        return DeploymentUri.print(this);
+        return DeploymentUri.print(this, settings.login, settings.sentinelLogin);
     }
 
     /** Collects the settings of a {@link Deployment}. Not thread-safe. */
     public static final class Builder {
 
-        static final Duration TIMEOUT = Duration.ofSeconds(15);
-        static final Duration SOCKET_TIMEOUT = Duration.ofMillis(250);
-        static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(1);
         private static final Duration HEARTBEAT = Duration.ofMillis(250);
 
         private final Mode mode;
@@ -329,9 +276,9 @@ public final class Deployment {
         private Login login = Login.NONE;
         private Login sentinelLogin = Login.NONE;
         private @Nullable String primaryName;
-        private Duration timeout = TIMEOUT;
-        private Duration socketTimeout = SOCKET_TIMEOUT;
-        private Duration connectTimeout = CONNECT_TIMEOUT;
+        private Duration timeout = TimeoutDefaults.TIMEOUT;
+        private Duration socketTimeout = TimeoutDefaults.SOCKET_TIMEOUT;
+        private Duration connectTimeout = TimeoutDefaults.CONNECT_TIMEOUT;
         private boolean hasSocketTimeout;
         private boolean hasConnectTimeout;
         private @Nullable Duration heartbeat;
@@ -388,11 +335,6 @@ public final class Deployment {
             return this;
         }
 
-        void readerEndpoint(List<NodeAddress> readers) {
-            seeds = Stream.concat(seeds.stream(), readers.stream()).distinct().toList();
-            firstSeedWrites = true;
-        }
-
         /** See {@link #seeds(List)}. */
         public Builder seed(String host, int port) {
             return seeds(List.of(new NodeAddress(host, port)));
@@ -422,12 +364,6 @@ public final class Deployment {
             return this;
         }
 
-        /** A password that is read again at each new connection. */
-        Builder passwordFile(@Nullable String username, SecretFile file) {
-            this.login = Login.of(username, file);
-            return this;
-        }
-
         /** User and password of the sentinels; as {@link #credentials(String, String)}. */
         public Builder sentinelCredentials(@Nullable String username, @Nullable String password) {
             this.sentinelLogin = new Login(username, password, null);
@@ -438,12 +374,6 @@ public final class Deployment {
         @SuppressWarnings("deprecation") // released API
         public Builder sentinelCredentials(RedisCredentialsProvider provider) {
             this.sentinelLogin = new Login(null, null, Credentials.foreign(provider));
-            return this;
-        }
-
-        /** A password that is read again at each new connection. */
-        Builder sentinelPasswordFile(@Nullable String username, SecretFile file) {
-            this.sentinelLogin = Login.of(username, file);
             return this;
         }
 

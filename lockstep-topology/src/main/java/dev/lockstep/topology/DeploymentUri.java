@@ -2,6 +2,7 @@ package dev.lockstep.topology;
 
 import io.lettuce.core.SslVerifyMode;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -13,9 +14,11 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.StringJoiner;
+import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The text form of a {@link Deployment}: reads a URI, prints one with masked passwords. */
@@ -53,7 +56,15 @@ record DeploymentUri(String uri) {
     private static final String FORMS = "redis://host:6379, redis-sentinel://host:26379,host:26379#mymaster or"
             + " redis-cluster://host:6379 (rediss… for TLS; valkey… is the same)";
 
-    Deployment read(Map<String, String> environment) {
+    /** The content of a URI: a filled builder, and the settings for which the builder has no public setter. */
+    record Parsed(
+            Deployment.Builder builder,
+            Login login,
+            Login sentinelLogin,
+            Supplier<@Nullable String> keyPassword,
+            boolean hasReaderEndpoint) {}
+
+    Parsed read(Map<String, String> environment) {
         int colon = uri.indexOf("://");
         String scheme = colon < 0 ? "" : uri.substring(0, colon).toLowerCase(Locale.ROOT);
         Matcher kind = SCHEME.matcher(scheme);
@@ -92,17 +103,19 @@ record DeploymentUri(String uri) {
             throw bad("readerEndpoint is only for redis://; sentinels and clusters name their replicas themselves");
         }
         if (reader != null) {
-            builder.readerEndpoint(hosts(reader, seeds.get(0).port()));
+            List<NodeAddress> readers = hosts(reader, seeds.get(0).port());
+            builder.seeds(
+                    Stream.concat(seeds.stream(), readers.stream()).distinct().toList());
         }
-        credentials(builder, at < 0 ? null : authority.substring(0, at), options, environment);
-        sentinelCredentials(builder, mode, options, environment);
+        Login login = credentials(at < 0 ? null : authority.substring(0, at), options, environment);
+        Login sentinelLogin = sentinelCredentials(mode, options, environment);
         primaryAndDatabase(builder, mode, path, decoded(fragment, "#name"), options.get("sentinelMasterId"));
-        builder.timeout(duration(options, "timeout", Deployment.Builder.TIMEOUT));
+        builder.timeout(duration(options, "timeout", TimeoutDefaults.TIMEOUT));
         if (options.containsKey("socketTimeout")) {
-            builder.socketTimeout(duration(options, "socketTimeout", Deployment.Builder.SOCKET_TIMEOUT));
+            builder.socketTimeout(duration(options, "socketTimeout", TimeoutDefaults.SOCKET_TIMEOUT));
         }
         if (options.containsKey("connectTimeout")) {
-            builder.connectTimeout(duration(options, "connectTimeout", Deployment.Builder.CONNECT_TIMEOUT));
+            builder.connectTimeout(duration(options, "connectTimeout", TimeoutDefaults.CONNECT_TIMEOUT));
         }
         builder.holdWhenIsolated(yes("holdWhenIsolated", options.getOrDefault("holdWhenIsolated", "no")));
         builder.clientName(options.get("clientName"));
@@ -110,14 +123,10 @@ record DeploymentUri(String uri) {
             builder.addressTranslation(AddressTranslation.parse(options.get("addressTranslation")));
         }
         encryption(builder, tls, options);
-        return builder.build();
+        return new Parsed(builder, login, sentinelLogin, keyPassword(options), reader != null);
     }
 
-    private void credentials(
-            Deployment.Builder builder,
-            @Nullable String userInfo,
-            Map<String, String> options,
-            Map<String, String> environment) {
+    private Login credentials(@Nullable String userInfo, Map<String, String> options, Map<String, String> environment) {
         String user = null;
         String password = null;
         if (userInfo != null && !userInfo.isEmpty()) {
@@ -127,34 +136,31 @@ record DeploymentUri(String uri) {
             // user:@host names a user whose password comes from elsewhere
             password = password == null || password.isEmpty() ? null : password;
         }
-        SecretFile file = secretFile("passwordFile", options);
+        Path file = secretPath("passwordFile", options);
         if (file == null) {
-            builder.credentials(user, password != null ? password : environment.get("REDISCLI_AUTH"));
+            return new Login(user, password != null ? password : environment.get("REDISCLI_AUTH"), null);
         } else if (password == null) {
-            builder.passwordFile(user, file);
+            return loginFromFile(user, "passwordFile", file);
         } else {
             throw bad(
                     "it has both a password and passwordFile; give one of them. To name only a user, write user:@host");
         }
     }
 
-    private void sentinelCredentials(
-            Deployment.Builder builder,
-            Deployment.Mode mode,
-            Map<String, String> options,
-            Map<String, String> environment) {
+    private Login sentinelCredentials(
+            Deployment.Mode mode, Map<String, String> options, Map<String, String> environment) {
         String user = options.get("sentinelUsername");
         String password = options.get("sentinelPassword");
-        SecretFile file = secretFile("sentinelPasswordFile", options);
+        Path file = secretPath("sentinelPasswordFile", options);
         if (file != null) {
             onlyOne(password, "sentinelPassword");
-            builder.sentinelPasswordFile(user, file);
+            return loginFromFile(user, "sentinelPasswordFile", file);
         } else if (password == null && mode == Deployment.Mode.SENTINEL) {
             // Charts and images for Sentinel use this variable; redis-cli has none for a sentinel.
             String inherited = environment.get("REDIS_SENTINEL_PASSWORD");
-            builder.sentinelCredentials(user, inherited == null || inherited.isEmpty() ? null : inherited);
+            return new Login(user, inherited == null || inherited.isEmpty() ? null : inherited, null);
         } else {
-            builder.sentinelCredentials(user, password);
+            return new Login(user, password, null);
         }
     }
 
@@ -164,11 +170,18 @@ record DeploymentUri(String uri) {
         }
     }
 
-    private static @Nullable SecretFile secretFile(String option, Map<String, String> options) {
+    private static @Nullable Path secretPath(String option, Map<String, String> options) {
         String name = options.get(option);
-        return name == null
-                ? null
-                : new SecretFile(option, path(option, name), "in the URI instead, with %20 for a space");
+        return name == null ? null : path(option, name);
+    }
+
+    private static SecretFile secretFile(String option, Path file) {
+        return new SecretFile(option, file, "in the URI instead, with %20 for a space");
+    }
+
+    private static Login loginFromFile(@Nullable String user, String option, Path file) {
+        // Only a regular file is read again: a shell's <(command) can be read only once.
+        return Login.of(user, secretFile(option, file), Files.isRegularFile(file));
     }
 
     private void primaryAndDatabase(
@@ -307,17 +320,18 @@ record DeploymentUri(String uri) {
         if (choice != null) {
             builder.sentinelTls(sentinelTls ? settings : null);
         }
+    }
+
+    private static Supplier<@Nullable String> keyPassword(Map<String, String> options) {
         String password = options.get("keyPassword");
-        SecretFile file = secretFile("keyPasswordFile", options);
+        Path file = secretPath("keyPasswordFile", options);
         if (file != null) {
             onlyOne(password, "keyPassword");
-            builder.keyPassword(file::read);
-        } else {
-            builder.keyPassword(password);
         }
         if ((password != null || file != null) && !options.containsKey("keyFile")) {
             throw bad("it has the password of a key, but no keyFile");
         }
+        return file == null ? () -> password : secretFile("keyPasswordFile", file)::read;
     }
 
     private static boolean yes(String option, String text) {
@@ -397,13 +411,13 @@ record DeploymentUri(String uri) {
         return new IllegalArgumentException("The deployment URI cannot be read: " + why);
     }
 
-    static String print(Deployment deployment) {
+    static String print(Deployment deployment, Login login, Login sentinelLogin) {
         StringBuilder text = new StringBuilder(deployment.tls() == null ? "redis" : "rediss");
         if (deployment.mode() != Deployment.Mode.STANDALONE) {
             text.append('-').append(deployment.mode().name().toLowerCase(Locale.ROOT));
         }
         text.append("://");
-        if (deployment.login().hasPassword()) {
+        if (login.hasPassword()) {
             text.append(deployment.username() == null ? "" : deployment.username())
                     .append(":***@");
         }
@@ -414,10 +428,10 @@ record DeploymentUri(String uri) {
             text.append('/').append(deployment.database());
         }
         StringJoiner options = new StringJoiner("&", "?", "").setEmptyValue("");
-        add(options, "timeout", deployment.timeout(), Deployment.Builder.TIMEOUT);
-        add(options, "socketTimeout", deployment.socketTimeout(), Deployment.Builder.SOCKET_TIMEOUT);
-        add(options, "connectTimeout", deployment.connectTimeout(), Deployment.Builder.CONNECT_TIMEOUT);
-        if (deployment.sentinelLogin().hasPassword()) {
+        add(options, "timeout", deployment.timeout(), TimeoutDefaults.TIMEOUT);
+        add(options, "socketTimeout", deployment.socketTimeout(), TimeoutDefaults.SOCKET_TIMEOUT);
+        add(options, "connectTimeout", deployment.connectTimeout(), TimeoutDefaults.CONNECT_TIMEOUT);
+        if (sentinelLogin.hasPassword()) {
             if (deployment.sentinelUsername() != null) {
                 options.add("sentinelUsername=" + deployment.sentinelUsername());
             }

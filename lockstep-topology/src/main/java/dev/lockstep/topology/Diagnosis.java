@@ -51,7 +51,7 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
 
     private static boolean saysReplica(NodeProbe node) {
         // A name may have several addresses, of which a look-up gives another one now and then.
-        boolean fixed = node.address().isNumeric() || node.address().isLoopback();
+        boolean fixed = Hosts.isNumeric(node.address().host()) || node.address().isLoopback();
         return node.state().answersAsReplica() && node.isOneServer() && fixed;
     }
 
@@ -196,8 +196,9 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
                 "let the sentinels monitor the primary by an address that clients reach, or add addressTranslation";
         if (primary.isLoopback() && !sentinel.isLoopback()) {
             return ". The sentinel " + sentinel + " names this address, and it cannot be reached from here, since "
-                    + primary.place() + " is always the machine itself: " + cure + "=" + primary.place() + "="
-                    + sentinel.place() + " to the URI";
+                    + Hosts.place(primary.host()) + " is always the machine itself: " + cure + "="
+                    + Hosts.place(primary.host()) + "="
+                    + Hosts.place(sentinel.host()) + " to the URI";
         }
         return !well
                 ? LATER

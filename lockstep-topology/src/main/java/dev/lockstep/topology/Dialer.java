@@ -7,6 +7,7 @@ import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.NestedMultiOutput;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.UnaryOperator;
 
 /**
  * Opens a watcher's connections to data nodes. It finds out whether the endpoint is a proxy that must not be greeted, as twemproxy, which
@@ -19,12 +20,21 @@ final class Dialer {
      * once is never tried. */
 
     private final AsyncClient client;
+    private final UnaryOperator<Deployment> toCluster;
+    private final UnaryOperator<Deployment> disableHandshake;
     private volatile Deployment spoken;
     private volatile boolean settled;
 
     /** @param tries whether an endpoint may turn out to be such a proxy */
-    Dialer(Deployment deployment, AsyncClient client, boolean tries) {
+    Dialer(
+            Deployment deployment,
+            AsyncClient client,
+            boolean tries,
+            UnaryOperator<Deployment> toCluster,
+            UnaryOperator<Deployment> disableHandshake) {
         this.client = client;
+        this.toCluster = toCluster;
+        this.disableHandshake = disableHandshake;
         this.spoken = deployment;
         this.settled = !tries;
         client.setOptions(deployment.clientOptions());
@@ -38,7 +48,7 @@ final class Dialer {
 
     /** The endpoint has turned out to be a node of a Redis Cluster. */
     void becomeCluster() {
-        spoken = spoken.asCluster();
+        spoken = toCluster.apply(spoken);
     }
 
     CompletableFuture<StatefulRedisConnection<String, String>> connect(NodeAddress address) {
@@ -59,7 +69,7 @@ final class Dialer {
         if (!refused && !Problem.isClosing(failure)) {
             return CompletableFuture.failedFuture(failure);
         }
-        Deployment plain = spoken.withoutGreeting();
+        Deployment plain = disableHandshake.apply(spoken);
         Deployment tried = plain.toBuilder().database(0).build();
         return minds(tried, address, refused)
                 .thenCompose(once -> once ? minds(tried, address, refused) : CompletableFuture.completedFuture(false))

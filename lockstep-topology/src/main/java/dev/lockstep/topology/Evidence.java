@@ -66,7 +66,7 @@ record Evidence(
         return nodes.values().stream()
                 .filter(node -> node.answersAsPrimary()
                         && node.info() != null
-                        && node.info().lists(replica.address()))
+                        && ReplicationAddresses.lists(node.info(), replica.address()))
                 .findFirst()
                 .orElse(null);
     }

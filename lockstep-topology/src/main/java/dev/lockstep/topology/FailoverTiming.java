@@ -1,7 +1,6 @@
 package dev.lockstep.topology;
 
 import java.time.Duration;
-import org.jspecify.annotations.Nullable;
 
 /**
  * How long a deployment takes to replace a dead primary, estimated from its configuration.
@@ -12,28 +11,6 @@ import org.jspecify.annotations.Nullable;
  */
 public record FailoverTiming(String setting, Duration detectionTimeout, Duration expectedDuration) {
 
-    static final String DOWN_AFTER = "down-after-milliseconds";
-    static final String NODE_TIMEOUT = "cluster-node-timeout";
-
-    private static final Duration ELECTION_TIME = Duration.ofSeconds(2);
-
     /** Sentinel's default, which is slower than that of Redis Cluster. */
-    public static final FailoverTiming SENTINEL_DEFAULT = ofSentinel(Duration.ofSeconds(30));
-
-    static FailoverTiming ofSentinel(Duration downAfter) {
-        return new FailoverTiming(DOWN_AFTER, downAfter, downAfter.plus(ELECTION_TIME));
-    }
-
-    /** The timeout runs from the first unanswered ping, which a node may send half a timeout after the failure. */
-    static FailoverTiming ofCluster(Duration nodeTimeout) {
-        return new FailoverTiming(
-                NODE_TIMEOUT,
-                nodeTimeout,
-                nodeTimeout.plus(nodeTimeout.dividedBy(2)).plus(ELECTION_TIME));
-    }
-
-    /** Null unless the text is a plausible number of milliseconds. */
-    static @Nullable Duration parseMillis(@Nullable String text) {
-        return text != null && text.matches("[0-9]{1,10}") ? Duration.ofMillis(Long.parseLong(text)) : null;
-    }
+    public static final FailoverTiming SENTINEL_DEFAULT = FailoverEstimates.ofSentinel(Duration.ofSeconds(30));
 }

@@ -109,7 +109,7 @@ record FollowDecision(List<String> objections, List<NodeAddress> good, List<Fix>
                     .forEach(different::add);
         }
         List<Fix> fixes = new ArrayList<>();
-        different.forEach(next -> fixes.add(new Fix(next, Kind.USERS, cli.copyUsers(primary, next))));
+        different.forEach(next -> fixes.add(new Fix(next, Kind.USERS, AclCommands.copyUsers(cli, primary, next))));
         for (NodeAddress node : wrong) {
             if (right == null) {
                 String task = "No server has a password that " + primary + " accepts. Set masteruser and masterauth of "
@@ -125,8 +125,8 @@ record FollowDecision(List<String> objections, List<NodeAddress> good, List<Fix>
             String password = right.password() == null
                     ? cli.at(node, "CONFIG SET masterauth ''")
                     : model == null
-                            ? cli.copyPassword(primary, "requirepass", node)
-                            : cli.copyPassword(model, "masterauth", node);
+                            ? cli.copySetting(primary, "requirepass", node, "masterauth")
+                            : cli.copySetting(model, "masterauth", node, "masterauth");
             fixes.add(new Fix(node, Kind.SETTING, password));
         }
         return fixes;

@@ -52,7 +52,7 @@ final class FollowTrial implements FollowDecision.Trial {
             String choice = decision.good().isEmpty()
                     ? ""
                     : "; all could follow " + decision.good().get(0) + ", if that is the one that you name";
-            throw SwitchoverException.refused(
+            throw SwitchoverErrors.refused(
                     String.join("; ", decision.objections()) + choice + ". These lines mend it", decision.lines());
         }
         if (hidden == null) {

@@ -47,7 +47,7 @@ final class FreshNames extends AddressResolverGroup<InetSocketAddress> {
 
     /** Has the next connection look the name up again, at most once a second. */
     static void forget(NodeAddress address, long now) {
-        if (!address.isNumeric() && !address.isLoopback()) {
+        if (!Hosts.isNumeric(address.host()) && !address.isLoopback()) {
             SPELLINGS.merge(
                     address.host(),
                     new Spelling(1, now),

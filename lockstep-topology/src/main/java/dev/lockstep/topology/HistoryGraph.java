@@ -65,7 +65,7 @@ public final class HistoryGraph {
     }
 
     /** Whether a chain of known histories leads from {@code child} back to {@code ancestor}, which is another one. */
-    boolean descends(String child, String ancestor) {
+    public boolean descends(String child, String ancestor) {
         Set<String> visited = new HashSet<>();
         for (Edge edge = parents.get(child); edge != null && visited.add(edge.parent()); ) {
             if (edge.parent().equals(ancestor)) {
@@ -77,7 +77,7 @@ public final class HistoryGraph {
     }
 
     /** Whether the two are the same, or have an ancestor in common: they were one data set once. */
-    boolean related(String one, String other) {
+    public boolean related(String one, String other) {
         Set<String> line = line(one);
         return line(other).stream().anyMatch(line::contains);
     }

@@ -17,8 +17,8 @@ record Login(
     static final Login NONE = new Login(null, null, null);
 
     /** With a password that is read again at each new connection. */
-    static Login of(@Nullable String username, SecretFile file) {
-        PasswordFile passwords = new PasswordFile(username, file);
+    static Login of(@Nullable String username, SecretFile file, boolean mayChange) {
+        PasswordFile passwords = new PasswordFile(username, file, mayChange);
         return new Login(username, passwords.password(), Credentials.from(passwords));
     }
 

@@ -32,11 +32,6 @@ public record Node(
     /** The problem of a replica at whose address another server answers. */
     public static final String FOREIGN = ProblemText.FOREIGN;
 
-    /** The same node with another text for its problem. */
-    Node explained(String why) {
-        return new Node(address, runId, info, reachable, why, version, promotable);
-    }
-
     /** Whether it has answered, or failed to, at least once. */
     public boolean isAsked() {
         return info != null || !ProblemText.isNotAsked(problem);

@@ -36,19 +36,9 @@ public record NodeAddress(String host, int port) implements Comparable<NodeAddre
                 bracketed ? host.substring(1, host.length() - 1) : host, Integer.parseInt(text.substring(colon + 1)));
     }
 
-    /** Whether the host is an IP address, which needs no DNS lookup. */
-    boolean isNumeric() {
-        return host.indexOf(':') >= 0 || host.matches("[0-9.]+");
-    }
-
     /** Whether the address leads every machine to itself. */
     public boolean isLoopback() {
         return host.startsWith("127.") || host.equals("::1") || host.equalsIgnoreCase("localhost");
-    }
-
-    /** The host as it is written before a port: an IPv6 address in brackets. */
-    String place() {
-        return host.indexOf(':') >= 0 ? "[" + host + "]" : host;
     }
 
     @Override
@@ -60,6 +50,6 @@ public record NodeAddress(String host, int port) implements Comparable<NodeAddre
     /** {@code host:port}, with an IPv6 host in brackets. */
     @Override
     public String toString() {
-        return place() + ":" + port;
+        return Hosts.place(host) + ":" + port;
     }
 }

@@ -142,10 +142,10 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
 
     /** A refusal does not fail the poll: many users and managed services lack CONFIG. */
     private void readNodeTimeout(RedisAsyncCommands<String, String> commands) {
-        CompletableFuture<?> unused = commands.configGet(FailoverTiming.NODE_TIMEOUT)
+        CompletableFuture<?> unused = commands.configGet(FailoverEstimates.NODE_TIMEOUT)
                 .toCompletableFuture()
                 .thenAccept(settings ->
-                        nodeTimeout = FailoverTiming.parseMillis(settings.get(FailoverTiming.NODE_TIMEOUT)));
+                        nodeTimeout = FailoverEstimates.parseMillis(settings.get(FailoverEstimates.NODE_TIMEOUT)));
     }
 
     /** The node's {@code cluster-node-timeout}; null if it has not told. */
@@ -254,7 +254,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
         ReplicationInfo info = context.isStrict() && !isKnownByProcess
                 ? ReplicationInfo.parse(String.valueOf(replication))
                 : seen.info();
-        return info == null ? seen : new Standing(info.role(), info.translated(context::reached));
+        return info == null ? seen : new Standing(info.role(), ReplicationAddresses.translated(info, context::reached));
     }
 
     private void count(@Nullable String clients, Role role) {

@@ -313,7 +313,7 @@ final class OneShard implements Shards {
         if (believed != null) {
             return believed; // seeds are no witness: from now on only histories show a successor
         }
-        if (context.deployment().firstSeedWrites()) {
+        if (context.firstSeedWrites()) {
             return context.names().known(seeds.get(0));
         }
         Comparator<ReplicationInfo> lead = Comparator.<ReplicationInfo>comparingInt(
@@ -352,7 +352,7 @@ final class OneShard implements Shards {
 
     /** The seed that is slow to answer may be the true primary, unless a replica vouches for another one. */
     private boolean awaitsSlowSeed() {
-        if (context.deployment().firstSeedWrites()) {
+        if (context.firstSeedWrites()) {
             return false;
         }
         boolean slow = false;
@@ -394,7 +394,7 @@ final class OneShard implements Shards {
         Long listedAt = hiddenAt.get(replica.address());
         boolean gone = listedAt != null && context.clock().getAsLong() - listedAt > PrimaryDecision.PATIENCE;
         return gone && !replica.reachable()
-                ? replica.explained("its primary has not listed it for more than 10 s")
+                ? AnnouncedAddress.withProblem(replica, "its primary has not listed it for more than 10 s")
                 : replica;
     }
 

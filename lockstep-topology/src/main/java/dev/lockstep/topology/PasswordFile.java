@@ -20,10 +20,10 @@ final class PasswordFile {
     private volatile @Nullable String warned;
 
     /** @throws IllegalArgumentException if the file has no password */
-    PasswordFile(@Nullable String username, SecretFile file) {
+    PasswordFile(@Nullable String username, SecretFile file, boolean mayChange) {
         this.username = username == null ? "default" : username;
         this.file = file;
-        this.mayChange = file.mayChange();
+        this.mayChange = mayChange;
         this.password = file.read();
     }
 

@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param owner runs tasks on the watcher's thread, which alone touches the probes
  * @param clock nanoseconds, monotonic
  * @param isStrict whether a node is unusable unless it shows its replication history, or else its role and its run ID
+ * @param firstSeedWrites whether the first seed is the writer endpoint, and the others are reader endpoints
  */
 record ProbeContext(
         Deployment deployment,
@@ -24,7 +25,8 @@ record ProbeContext(
         NodeAliases names,
         SharedValues shared,
         Pace pace,
-        boolean isStrict) {
+        boolean isStrict,
+        boolean firstSeedWrites) {
 
     /** The main address, after translation, of a node that servers announce as {@code announced}. */
     NodeAddress reached(NodeAddress announced) {
@@ -57,7 +59,8 @@ record ProbeContext(
                 names,
                 shared,
                 pace,
-                isStrict);
+                isStrict,
+                firstSeedWrites);
     }
 
     /** The nanoseconds between two polls of a healthy data node. */

@@ -56,13 +56,6 @@ public record RedisCli(String toNode, String nodeOptions, String toSentinel, Str
         }
     }
 
-    /** Gives the deployment's user a right at one data node. The line omits --user, since that user is hardly allowed to. */
-    static String grant(Deployment deployment, NodeAddress node, String right) {
-        String user = deployment.username() == null ? "default" : deployment.username();
-        return CALL + quoted(node.host()) + " -p " + node.port() + options(null, deployment.tls()) + " ACL SETUSER "
-                + quoted(user) + " " + quoted(right);
-    }
-
     /** Quotes a word for a shell, if it needs quotes. */
     public static String quoted(String word) {
         if (word.matches("(?!=)[\\w@%+=:,./-]+")) { // zsh replaces =name by the path of a program
@@ -94,16 +87,6 @@ public record RedisCli(String toNode, String nodeOptions, String toSentinel, Str
     /** A {@code redis-cli --cluster} command, such as {@code fix} with the address of a node. */
     public String cluster(String order) {
         return "redis-cli --cluster " + order + nodeOptions;
-    }
-
-    /** Has a data node take every login that another one takes. */
-    String copyUsers(NodeAddress from, NodeAddress to) {
-        return at(from, "ACL LIST") + " | cut -d ' ' -f 2- | xargs -L 1 " + at(to, "ACL SETUSER");
-    }
-
-    /** Has a data node log in at its primary with a password from another node's settings. */
-    String copyPassword(NodeAddress from, String setting, NodeAddress to) {
-        return copySetting(from, setting, to, "masterauth");
     }
 
     /** Gives a setting of a data node the value that one of another node has, without showing it. */

@@ -40,6 +40,6 @@ final class ReplicaCheck {
      * list of attached replicas counts as well.
      */
     static boolean isOf(NodeAddress primary, ReplicationInfo leads, NodeAddress replica, ReplicationInfo copy) {
-        return copy.primary() == null || copy.primary().equals(primary) || leads.lists(replica);
+        return copy.primary() == null || copy.primary().equals(primary) || ReplicationAddresses.lists(leads, replica);
     }
 }

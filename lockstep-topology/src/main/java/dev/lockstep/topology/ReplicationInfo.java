@@ -3,7 +3,6 @@ package dev.lockstep.topology;
 import dev.lockstep.topology.internal.InfoText;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -106,30 +105,6 @@ public record ReplicationInfo(
             return position.offset();
         }
         return history.equals(parentHistory) ? parentCut : -1;
-    }
-
-    /** The same with every address as this process reaches it. */
-    ReplicationInfo translated(UnaryOperator<NodeAddress> translation) {
-        List<AttachedReplica> reached = replicas.stream()
-                .map(r -> new AttachedReplica(translation.apply(r.address), r.online, r.offset, r.lagSeconds))
-                .toList();
-        return new ReplicationInfo(
-                role,
-                position,
-                parentHistory,
-                parentCut,
-                backlogActive,
-                primary == null ? null : translation.apply(primary),
-                linkUp,
-                linkDownSeconds,
-                syncInProgress,
-                priority,
-                reached);
-    }
-
-    /** Whether a primary says that this replica is attached to it and has had its copy. */
-    boolean lists(NodeAddress replica) {
-        return replicas.stream().anyMatch(attached -> attached.online && attached.address.equals(replica));
     }
 
     /** Null for an entry without a usable address: tools that receive the stream announce port 0. */

@@ -108,11 +108,6 @@ public final class SecretFile {
         return secret;
     }
 
-    /** Whether it may have another secret later. A shell's {@code <(command)} can be read only once. */
-    boolean mayChange() {
-        return Files.isRegularFile(file);
-    }
-
     private IllegalArgumentException bad(String why) {
         return new IllegalArgumentException(this + " " + why);
     }

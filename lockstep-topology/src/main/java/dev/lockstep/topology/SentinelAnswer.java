@@ -84,7 +84,7 @@ record SentinelAnswer(
                     barred,
                     others,
                     nowhere,
-                    FailoverTiming.parseMillis(master.get(FailoverTiming.DOWN_AFTER)));
+                    FailoverEstimates.parseMillis(master.get(FailoverEstimates.DOWN_AFTER)));
         }
 
         private static long epoch(@Nullable String text) {

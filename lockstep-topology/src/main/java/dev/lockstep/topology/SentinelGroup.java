@@ -215,7 +215,7 @@ final class SentinelGroup {
                 .map(SentinelAnswer::downAfter)
                 .filter(Objects::nonNull)
                 .max(Comparator.naturalOrder())
-                .map(FailoverTiming::ofSentinel)
+                .map(FailoverEstimates::ofSentinel)
                 .orElse(null);
     }
 

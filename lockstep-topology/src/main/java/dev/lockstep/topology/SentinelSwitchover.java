@@ -139,14 +139,15 @@ final class SentinelSwitchover {
         }
         Node primary = run.watcher().current().shards().get(0).primary();
         if (primary == null) {
-            throw SwitchoverException.refused(name + " has no primary now; try again when it has one");
+            throw SwitchoverErrors.refused(name + " has no primary now; try again when it has one");
         }
         nodes.add(primary.address());
         nodes.forEach(node -> look(node, silent, () -> answers.put(node, run.replication(node))));
         callByOneName(primary.address(), answers);
         if (between != null) {
             UnaryOperator<NodeAddress> through = address -> address.equals(between) ? primary.address() : address;
-            answers.replaceAll((node, info) -> info.role() == Role.REPLICA ? info.translated(through) : info);
+            answers.replaceAll((node, info) ->
+                    info.role() == Role.REPLICA ? ReplicationAddresses.translated(info, through) : info);
         }
         Map<NodeAddress, String> reasons = new HashMap<>();
         silent.forEach((server, failure) -> reasons.put(server, String.valueOf(failure.getMessage())));
@@ -171,7 +172,8 @@ final class SentinelSwitchover {
             }
         });
         others.removeIf(other -> !run.isSame(other, primary));
-        answers.replaceAll((node, info) -> info.translated(address -> others.contains(address) ? primary : address));
+        answers.replaceAll((node, info) ->
+                ReplicationAddresses.translated(info, address -> others.contains(address) ? primary : address));
     }
 
     /** Tries again for a moment: sentinels cut the connections of those that they have just reconfigured. */
@@ -213,11 +215,11 @@ final class SentinelSwitchover {
         String hidden = trial.check(group.primary(), decision.successors(), group.connected());
         if (hidden != null && !trial.forbidden().isEmpty()) {
             Deployment deployment = run.watcher().deployment();
-            throw SwitchoverException.refused(
+            throw SwitchoverErrors.refused(
                     "it is not known whether all nodes could log in at the next primary, since " + hidden
                             + ". To grant the permission, run these lines as a user who may change users",
                     trial.forbidden().stream()
-                            .map(node -> RedisCli.grant(deployment, node, "+config|get"))
+                            .map(node -> AclCommands.grant(deployment, node, "+config|get"))
                             .toList());
         }
         if (hidden != null) {
@@ -227,7 +229,7 @@ final class SentinelSwitchover {
 
     /** Neither weakness stops a switchover, which may be the way off a full disk. A failover makes each sentinel write its file anyway. */
     private void tellOfWeaknesses(AdminConnection sentinel) {
-        String user = Trials.userWithoutVote(sentinel, run.watcher().deployment());
+        String user = SentinelVoteCheck.userWithoutVote(sentinel, run.watcher().deployment());
         if (user != null) {
             run.tell(sentinel + " refuses its vote to the user " + user
                     + ", so a failover after a death may never begin. lockstep doctor has the line that fixes it");
@@ -265,7 +267,7 @@ final class SentinelSwitchover {
                                 .count()
                         == 1);
         if (!alone) {
-            throw SwitchoverException.refused(
+            throw SwitchoverErrors.refused(
                     "another switchover is under way: " + group.primary() + " has several connections named "
                             + SwitchoverRun.CLIENT_NAME + " (CLIENT LIST); wait until it has ended");
         }

@@ -24,7 +24,8 @@ import org.slf4j.LoggerFactory;
  */
 final class ShardWatch {
 
-    private static final Logger LOG = LoggerFactory.getLogger(ShardWatch.class);
+    /** Keeps its released name: the CLI, and perhaps users, set the level of the outage warnings by it. */
+    private static final Logger LOG = LoggerFactory.getLogger("dev.lockstep.topology.ShardWatch");
 
     /** Some decisions wait for time to pass, and calls may begin to wait. */
     private static final long LONGEST_WAIT_IN_OUTAGE = Duration.ofMillis(100).toNanos();
@@ -128,8 +129,8 @@ final class ShardWatch {
                         .allMatch(other ->
                                 other == primary || (other.tried() && !other.heard()) || foreign.has(other.address()))
                 && members.values().stream()
-                        .anyMatch(other ->
-                                (other.unheard() || foreign.has(other.address())) && leads.lists(other.address()));
+                        .anyMatch(other -> (other.unheard() || foreign.has(other.address()))
+                                && ReplicationAddresses.lists(leads, other.address()));
     }
 
     /** Whether the primary is missing, silent, demoted or suspected. */

@@ -54,7 +54,7 @@ final class SuccessorCheck {
         if (run.acceptsDifferences()) {
             objections.forEach(run::warn);
         } else if (!objections.isEmpty()) {
-            throw SwitchoverException.refused(
+            throw SwitchoverErrors.refused(
                     String.join("; ", objections)
                             + ". To go on all the same, add --accept-differences (in Java: acceptDifferences)"
                             + ". These lines fix it until that server restarts, and lockstep doctor has those that last",

@@ -64,6 +64,12 @@ public record Switchover(
             @Nullable NodeAddress target,
             boolean acceptDifferences,
             Consumer<String> progress) {
-        return SwitchoverRun.run(watcher, target, acceptDifferences, progress);
+        return SwitchoverRun.run(
+                watcher,
+                watcher.adminConnections(SwitchoverRun.CLIENT_NAME),
+                watcher.clock(),
+                target,
+                acceptDifferences,
+                progress);
     }
 }

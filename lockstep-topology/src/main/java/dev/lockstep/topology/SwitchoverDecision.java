@@ -62,18 +62,18 @@ record SwitchoverDecision(
     private static void checkSentinels(GroupState group) {
         Electorate electorate = group.electorate();
         if (!electorate.hasMajority()) {
-            throw SwitchoverException.refused(
+            throw SwitchoverErrors.refused(
                     electorate.count() + ", and a majority must; " + silent(group) + electorate.cure(),
                     group.forgetting());
         }
         for (SentinelState sentinel : group.sentinels()) {
             if (!sentinel.primary().equals(group.primary())) {
-                throw SwitchoverException.refused("sentinel " + sentinel.address() + " names " + sentinel.primary()
+                throw SwitchoverErrors.refused("sentinel " + sentinel.address() + " names " + sentinel.primary()
                         + " as the primary, but " + group.primary()
                         + " is; if a failover is under way, try again in some seconds");
             }
             if (!sentinel.flags().equals(Set.of("master"))) {
-                throw SwitchoverException.refused("sentinel " + sentinel.address() + " says of the primary: "
+                throw SwitchoverErrors.refused("sentinel " + sentinel.address() + " says of the primary: "
                         + String.join(", ", new TreeSet<>(sentinel.flags()))
                         + "; expected no more than: master. Try again when it does");
             }
@@ -89,7 +89,7 @@ record SwitchoverDecision(
     private static void checkPrimary(GroupState group) {
         ReplicationInfo info = group.answers().get(group.primary());
         if (info == null || info.role() != Role.PRIMARY) {
-            throw SwitchoverException.refused("the primary " + group.primary() + " "
+            throw SwitchoverErrors.refused("the primary " + group.primary() + " "
                     + (info == null ? "does not answer" : "says that it is a replica")
                     + "; that needs a failover, not a switchover");
         }
@@ -97,16 +97,16 @@ record SwitchoverDecision(
 
     private static NodeAddress target(GroupState group, NodeAddress wanted) {
         if (wanted.equals(group.primary())) {
-            throw SwitchoverException.refused(wanted + " is the primary of " + group.name() + " already");
+            throw SwitchoverErrors.refused(wanted + " is the primary of " + group.name() + " already");
         }
         NodeAddress target = group.replicas().stream()
                 .filter(replica ->
                         replica.equals(wanted) || group.announced(replica).equals(wanted))
                 .findFirst()
-                .orElseThrow(() -> SwitchoverException.refused(wanted + " is not a replica of " + group.name()
+                .orElseThrow(() -> SwitchoverErrors.refused(wanted + " is not a replica of " + group.name()
                         + " that its sentinels know; they know " + group.replicas()));
         if (Integer.valueOf(0).equals(group.priority(target))) {
-            throw SwitchoverException.refused(target + " has replica-priority 0, which says that it must never be"
+            throw SwitchoverErrors.refused(target + " has replica-priority 0, which says that it must never be"
                     + " primary; to allow it, set another one (CONFIG SET replica-priority 100)");
         }
         return target;
@@ -114,7 +114,7 @@ record SwitchoverDecision(
 
     private static List<NodeAddress> candidates(GroupState group) {
         if (group.replicas().isEmpty()) {
-            throw SwitchoverException.refused(
+            throw SwitchoverErrors.refused(
                     group.name() + " has no replica that its sentinels know; add one, and wait until it is in sync");
         }
         ReplicationInfo leads = group.answers().get(group.primary());
@@ -129,12 +129,12 @@ record SwitchoverDecision(
             }
             String objection = ReplicaCheck.objection(group.primary(), leads, replica, copy);
             if (objection != null) {
-                throw SwitchoverException.refused("replica " + replica + " " + objection);
+                throw SwitchoverErrors.refused("replica " + replica + " " + objection);
             }
             candidates.add(replica);
         }
         if (candidates.isEmpty()) {
-            throw SwitchoverException.refused("all replicas of " + group.name() + " (" + group.replicas()
+            throw SwitchoverErrors.refused("all replicas of " + group.name() + " (" + group.replicas()
                     + ") have replica-priority 0, which says that they must never be primary");
         }
         return candidates;
@@ -143,10 +143,10 @@ record SwitchoverDecision(
     private static SwitchoverException missing(GroupState group, NodeAddress replica) {
         String why = group.silent().getOrDefault(replica, "nothing was heard of it");
         if (group.isBusy(replica)) { // for too long to be merely busy
-            return SwitchoverException.refused(
+            return SwitchoverErrors.refused(
                     "replica " + replica + " " + AnnouncedAddress.problem(group.announced(replica), why, false));
         }
-        return SwitchoverException.refused(
+        return SwitchoverErrors.refused(
                 "replica " + replica + " does not answer, and a sentinel might choose it when it comes back: " + why
                         + ". Bring it back, or, if it is gone for good, have every sentinel forget it",
                 group.forgetting());
@@ -161,13 +161,13 @@ record SwitchoverDecision(
         for (NodeAddress successor : successors) {
             SentinelState blind = group.blindTo(successor);
             if (blind != null) {
-                throw SwitchoverException.refused(
+                throw SwitchoverErrors.refused(
                         before + "sentinel " + blind.address() + " takes replica " + successor
                                 + " for dead, though it answers here, and would still do so after a switchover. If"
                                 + " the two reach each other, the sentinel's login (auth-user, auth-pass) works at"
                                 + " the primary but not at the replica. This gives the replica the users of the"
                                 + " primary",
-                        List.of(group.cli().copyUsers(group.primary(), successor)));
+                        List.of(AclCommands.copyUsers(group.cli(), group.primary(), successor)));
             }
         }
     }
@@ -193,6 +193,6 @@ record SwitchoverDecision(
         }
         String nobody = "no sentinel can do it now: " + String.join("; ", why);
         checkSight(group, successors(target, candidates), nobody + "; ");
-        throw SwitchoverException.refused(nobody);
+        throw SwitchoverErrors.refused(nobody);
     }
 }

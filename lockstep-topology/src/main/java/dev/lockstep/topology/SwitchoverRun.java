@@ -11,6 +11,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,22 +30,31 @@ final class SwitchoverRun implements AutoCloseable {
     private final boolean acceptsDifferences;
     private final Consumer<String> progress;
     private final AdminConnections connections;
+    private final LongSupplier clock;
     private volatile boolean stopped;
     private boolean carriedThrough;
 
-    private SwitchoverRun(TopologyWatcher watcher, boolean acceptsDifferences, Consumer<String> progress) {
+    private SwitchoverRun(
+            TopologyWatcher watcher,
+            AdminConnections connections,
+            LongSupplier clock,
+            boolean acceptsDifferences,
+            Consumer<String> progress) {
         this.watcher = watcher;
         this.acceptsDifferences = acceptsDifferences;
         this.progress = progress;
-        this.connections = new AdminConnections(watcher, CLIENT_NAME);
+        this.connections = connections;
+        this.clock = clock;
     }
 
     static Switchover run(
             TopologyWatcher watcher,
+            AdminConnections connections,
+            LongSupplier clock,
             @Nullable NodeAddress target,
             boolean acceptsDifferences,
             Consumer<String> progress) {
-        SwitchoverRun run = new SwitchoverRun(watcher, acceptsDifferences, progress);
+        SwitchoverRun run = new SwitchoverRun(watcher, connections, clock, acceptsDifferences, progress);
         CompletableFuture<Switchover> result = new CompletableFuture<>();
         Thread thread = new Thread(() -> run.complete(result, target), "lockstep-switchover");
         thread.start();
@@ -57,7 +67,7 @@ final class SwitchoverRun implements AutoCloseable {
                 run.stopped = true;
             } catch (ExecutionException e) {
                 throw e.getCause() instanceof SwitchoverException known
-                        ? new SwitchoverException(known)
+                        ? SwitchoverErrors.withCallerStack(known)
                         : new CompletionException(e.getCause());
             } finally {
                 if (interrupted && result.isDone()) {
@@ -85,7 +95,7 @@ final class SwitchoverRun implements AutoCloseable {
             case SENTINEL -> new SentinelSwitchover(this).run(target);
             case CLUSTER -> new ClusterSwitchover(this).run(target);
             case STANDALONE ->
-                throw SwitchoverException.refused(
+                throw SwitchoverErrors.refused(
                         "redis:// names a server that no sentinel watches, so its clients would not learn of"
                                 + " another primary; give the sentinels (redis-sentinel://host:26379#name) or a cluster"
                                 + " (redis-cluster://host:port)");
@@ -102,7 +112,7 @@ final class SwitchoverRun implements AutoCloseable {
 
     /** Monotonic nanoseconds. */
     long now() {
-        return watcher.clock().getAsLong();
+        return clock.getAsLong();
     }
 
     void tell(String what) {
@@ -172,7 +182,7 @@ final class SwitchoverRun implements AutoCloseable {
     }
 
     ReplicationInfo read(String text) {
-        return ReplicationInfo.parse(text).translated(this::reached);
+        return ReplicationAddresses.translated(ReplicationInfo.parse(text), this::reached);
     }
 
     /** The address at which this process reaches the server that announces this address. */

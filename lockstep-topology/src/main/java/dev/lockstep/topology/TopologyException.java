@@ -27,7 +27,7 @@ public final class TopologyException extends RedisException {
 
     private final Kind kind;
 
-    TopologyException(Kind kind, String message) {
+    public TopologyException(Kind kind, String message) {
         super(message);
         this.kind = kind;
     }

@@ -1,7 +1,6 @@
 package dev.lockstep.topology;
 
 import dev.lockstep.topology.internal.Patience;
-import io.lettuce.core.RedisClient;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.resource.ClientResources;
@@ -67,7 +66,9 @@ public final class TopologyWatcher implements AutoCloseable {
         this.dialer = new Dialer(
                 isStrict ? deployment : deployment.withoutDefaultUser(),
                 client,
-                !isStrict && deployment.mode() == Deployment.Mode.STANDALONE);
+                !isStrict && deployment.mode() == Deployment.Mode.STANDALONE,
+                Deployment::asCluster,
+                Deployment::withoutGreeting);
         this.sentinelClient = new AsyncClient(resources);
         sentinelClient.setOptions(deployment.sentinelOptions());
         sentinelClient.allowSlowHandshakes(deployment);
@@ -85,7 +86,8 @@ public final class TopologyWatcher implements AutoCloseable {
                 names,
                 new SharedValues(),
                 pace,
-                isStrict);
+                isStrict,
+                deployment.firstSeedWrites());
         this.observation = new Observation(context, new Publisher());
     }
 
@@ -149,7 +151,7 @@ public final class TopologyWatcher implements AutoCloseable {
      */
     public static TopologyWatcher openForClient(
             Deployment deployment, ClientResources resources, BooleanSupplier callsWait, BooleanSupplier inUse) {
-        Pace pace = new ClientPace(deployment, callsWait, inUse, System.nanoTime());
+        Pace pace = new ClientPace(deployment, deployment.hasHeartbeat(), callsWait, inUse, System.nanoTime());
         return new TopologyWatcher(deployment, resources, System::nanoTime, pace, false, null).started();
     }
 
@@ -351,14 +353,9 @@ public final class TopologyWatcher implements AutoCloseable {
         return dialer.deployment();
     }
 
-    /** The client for data nodes; it ends with this watcher. */
-    RedisClient client() {
-        return client;
-    }
-
-    /** The client for sentinels; it ends with this watcher. */
-    RedisClient sentinelClient() {
-        return sentinelClient;
+    /** New connections for administrative commands. They use this watcher's clients, and so end with it at the latest. */
+    AdminConnections adminConnections(@Nullable String clientName) {
+        return new AdminConnections(dialer, client, sentinelClient, clientName);
     }
 
     LongSupplier clock() {

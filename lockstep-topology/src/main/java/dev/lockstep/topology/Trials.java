@@ -1,13 +1,10 @@
 package dev.lockstep.topology;
 
 import dev.lockstep.topology.internal.AdminConnection;
-import dev.lockstep.topology.internal.ErrorCode;
-import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisException;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -53,7 +50,7 @@ public final class Trials implements AutoCloseable {
 
     /** Opens connections of its own, beside those of the watcher. */
     public Trials(TopologyWatcher watcher) {
-        connections = new AdminConnections(watcher, null);
+        connections = watcher.adminConnections(null);
     }
 
     /** Tries {@code masteruser} and {@code masterauth} of each node at each other one; {@code nodes} include the primary. */
@@ -82,34 +79,12 @@ public final class Trials implements AutoCloseable {
 
     /** Returns the ACL user that sentinels log in with, if this sentinel refuses its vote requests. Null if it accepts them or does not say. */
     public @Nullable String userWithoutVote(NodeAddress sentinel) {
-        return userWithoutVote(connections.sentinel(sentinel), connections.deployment());
+        return SentinelVoteCheck.userWithoutVote(connections.sentinel(sentinel), connections.deployment());
     }
 
     /** As {@link #userWithoutVote}, but throws the error reply of a sentinel that does not say. */
     public @Nullable String tryVote(NodeAddress sentinel) {
-        return tryVote(connections.sentinel(sentinel), connections.deployment());
-    }
-
-    static @Nullable String userWithoutVote(AdminConnection sentinel, Deployment deployment) {
-        try {
-            return tryVote(sentinel, deployment);
-        } catch (RedisCommandExecutionException notTold) {
-            return null;
-        }
-    }
-
-    private static @Nullable String tryVote(AdminConnection sentinel, Deployment deployment) {
-        // With a star in the place of a candidate's id, the question casts no vote.
-        String question = "SENTINEL IS-MASTER-DOWN-BY-ADDR 127.0.0.1 1 0 *";
-        String configured =
-                sentinel.askForMap("SENTINEL", "CONFIG", "GET", "sentinel-user").getOrDefault("sentinel-user", "");
-        String user = configured.isEmpty() ? "default" : configured;
-        if (!user.equals(Objects.requireNonNullElse(deployment.sentinelUsername(), "default"))) {
-            String answer = sentinel.ask(("ACL DRYRUN " + user + " " + question).split(" ", -1));
-            return answer.equals("OK") ? null : user;
-        }
-        String refusal = sentinel.refusal(question.split(" ", -1));
-        return ErrorCode.of(refusal) == ErrorCode.NOPERM ? user : null;
+        return SentinelVoteCheck.tryVote(connections.sentinel(sentinel), connections.deployment());
     }
 
     @Override

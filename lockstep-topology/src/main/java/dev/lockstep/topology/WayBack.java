@@ -33,7 +33,7 @@ final class WayBack {
 
     private List<NodeAddress> seeds() {
         List<NodeAddress> seeds = context.deployment().seeds();
-        return context.deployment().firstSeedWrites() ? seeds.subList(0, 1) : seeds;
+        return context.firstSeedWrites() ? seeds.subList(0, 1) : seeds;
     }
 
     /** The seed at which the primary should be reached from now on, or null. An address that spreads over several servers will not do. */

@@ -14,7 +14,7 @@ class ClientPaceTest {
         Deployment usual = Deployment.parse("redis://localhost");
         Deployment deployment =
                 heartbeat ? usual.toBuilder().heartbeat(Duration.ofSeconds(1)).build() : usual;
-        ClientPace pace = new ClientPace(deployment, () -> false, () -> inUse, 0);
+        ClientPace pace = new ClientPace(deployment, heartbeat, () -> false, () -> inUse, 0);
         long interval = Duration.ofSeconds(seconds).toNanos();
 
         assertThat(pace.atRest(deployment)).isEqualTo(interval);

@@ -164,11 +164,11 @@ final class CopyMembers {
                 .toList();
         Comparison worst = all.stream()
                 .max(Comparator.<Comparison, Boolean>comparing(each -> each.different() > 0)
-                        .thenComparing(Comparison::failed)
+                        .thenComparing(CopyRules::failed)
                         .thenComparing(each -> !each.verdict().equals("equal"))
                         .thenComparing(Comparison::at, Comparator.reverseOrder()))
                 .orElse(null);
-        if (worst == null || worst.failed()) {
+        if (worst == null || CopyRules.failed(worst)) {
             return worst;
         }
         if (worst.different() == 0 && all.size() < members) {

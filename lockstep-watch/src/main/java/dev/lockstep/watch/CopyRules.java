@@ -74,7 +74,7 @@ final class CopyRules {
     }
 
     private List<Finding> compared(@Nullable Comparison last, List<Issue> before) {
-        if (last != null && last.failed()) {
+        if (last != null && failed(last)) {
             return failed(last, before);
         }
         firstFailure = null;
@@ -181,5 +181,10 @@ final class CopyRules {
 
     private Finding finding(String code, Severity severity, String seen, String matters, String cure) {
         return new Finding(code, severity, where, null, null, seen, matters, cure);
+    }
+
+    /** Whether a comparison ended with an error. Its counts then say nothing about the keys. */
+    static boolean failed(CopyState.Comparison comparison) {
+        return comparison.verdict().equals("failed");
     }
 }

@@ -18,9 +18,9 @@ public final class CopyServer implements AutoCloseable {
      */
     public CopyServer(Access access, Supplier<CopyState> state, MeterBinder meters) {
         server = new WebServer(
-                access,
+                access.policy,
                 Map.ofEntries(
-                        Map.entry(CopyState.PATH, query -> HttpReply.json(state.get())),
+                        Map.entry(FollowedCopy.PATH, query -> HttpReply.json(state.get())),
                         Map.entry("/metrics", query -> HttpReply.metrics(meters)),
                         Map.entry("/healthz", query -> HttpReply.text(200, "ok")),
                         Map.entry("/readyz", query -> readiness(state.get()))));

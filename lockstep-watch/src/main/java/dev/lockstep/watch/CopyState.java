@@ -32,9 +32,6 @@ public record CopyState(
         @Nullable Comparison comparison,
         @Nullable String member) {
 
-    /** The path at which {@code sync} serves it. */
-    static final String PATH = "/api/v1/copy";
-
     /** Checks that what every release tells is there. */
     public CopyState {
         Json.required(from, to, phase);
@@ -90,11 +87,6 @@ public record CopyState(
         /** Checks that what every release tells is there. */
         public Comparison {
             Json.required(at, verdict);
-        }
-
-        /** If it failed, its figures say nothing about the keys. */
-        boolean failed() {
-            return verdict.equals("failed");
         }
     }
 }

@@ -98,7 +98,7 @@ final class Examiner {
     /** @param servers how many this process follows, in all deployments */
     void duty(int servers, long now) {
         Topology topology = observation.watcher().seen();
-        waited.addAndGet(Math.min(Math.abs(now - lastDuty), 2 * Watch.INTERVAL.toMillis()));
+        waited.addAndGet(Math.min(Math.abs(now - lastDuty), 2 * FollowedDeployment.INTERVAL.toMillis()));
         lastDuty = now;
         if (presentAt == 0 && now < firstAt + (topology.version() == 0 ? PATIENCE_AT_START : 0)) {
             return;

@@ -2,6 +2,7 @@ package dev.lockstep.watch;
 
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.watch.WatchState.BackupView;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -10,6 +11,9 @@ import org.jspecify.annotations.Nullable;
 
 /** One backup under watch: has its folder read, one look at a time. Confined to the thread of {@link Watch}. Time is an argument. */
 final class FollowedBackup {
+
+    /** The folder of a backup, and how it is read. */
+    record Backup(Path folder, Supplier<BackupReport> reader) {}
 
     static final long EVERY = 5_000;
 
@@ -25,7 +29,7 @@ final class FollowedBackup {
     private boolean examined;
     private List<Issue> issues;
 
-    FollowedBackup(String name, WatchSettings.Backup backup, List<Issue> stored) {
+    FollowedBackup(String name, Backup backup, List<Issue> stored) {
         this.name = name;
         this.folder = backup.folder().toAbsolutePath().toString();
         this.reader = backup.reader();

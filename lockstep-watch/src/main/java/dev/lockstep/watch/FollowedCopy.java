@@ -22,6 +22,9 @@ import tools.jackson.core.JacksonException;
 /** One running copy under watch: asks the {@link CopyServer} of each of its members, one round of questions at a time. */
 final class FollowedCopy {
 
+    /** The path at which {@code sync} serves its {@link CopyState}. */
+    static final String PATH = "/api/v1/copy";
+
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
     private static final String NO_SYNC = "its answer is not that of a sync";
 
@@ -96,8 +99,7 @@ final class FollowedCopy {
     }
 
     private CopyState ask(URI url) throws IOException {
-        HttpReply reply =
-                Http.get(URI.create(url.toString().replaceFirst("/+$", "") + CopyState.PATH), token.get(), TIMEOUT);
+        HttpReply reply = Http.get(URI.create(url.toString().replaceFirst("/+$", "") + PATH), token.get(), TIMEOUT);
         if (reply.status() < 0) { // no HTTP
             throw new IOException(NO_SYNC);
         }

@@ -42,6 +42,9 @@ import org.jspecify.annotations.Nullable;
 /** One deployment under watch: turns its topologies into history and into its present state. Belongs to the thread of {@link Watch}. */
 final class FollowedDeployment {
 
+    /** How often each server is polled, and the state is published. */
+    static final Duration INTERVAL = Duration.ofSeconds(1);
+
     private static final int RECENT_EVENTS = 20;
     private static final long SILENT_MILLIS = 2_000;
 
@@ -86,7 +89,7 @@ final class FollowedDeployment {
         this.name = name;
         this.uri = deployment.toString();
         this.deployment = deployment.toBuilder()
-                .heartbeat(Watch.INTERVAL)
+                .heartbeat(INTERVAL)
                 .socketTimeout(deployment.hasSocketTimeout() ? deployment.socketTimeout() : SOCKET_TIMEOUT)
                 .connectTimeout(deployment.hasConnectTimeout() ? deployment.connectTimeout() : CONNECT_TIMEOUT)
                 .build();
@@ -127,7 +130,7 @@ final class FollowedDeployment {
         history.meet(seen.shards(), now);
         // Half of the timeout, so that a slow answer before the silence does not make a frozen node look like a dead
         // one.
-        long lateAfter = Watch.INTERVAL.toMillis() + deployment.socketTimeout().toMillis() / 2;
+        long lateAfter = INTERVAL.toMillis() + deployment.socketTimeout().toMillis() / 2;
         List<ShardState> states = new ArrayList<>();
         Set<String> members = new HashSet<>();
         Set<String> names = new HashSet<>();

@@ -20,6 +20,8 @@ import org.jspecify.annotations.Nullable;
 /** Calls to the addresses that the user named. It uses the JDK's older client, which is the lighter one. */
 final class Http {
 
+    static final int LAST_PORT = 65_535;
+
     private static final int LONGEST_BODY = 1 << 20;
 
     private Http() {}
@@ -33,7 +35,7 @@ final class Http {
         try {
             URI uri = new URI(text.strip());
             boolean isHttp = "http".equalsIgnoreCase(uri.getScheme()) || "https".equalsIgnoreCase(uri.getScheme());
-            if (isHttp && uri.getPort() <= Access.LAST_PORT && uri.getRawAuthority() != null) {
+            if (isHttp && uri.getPort() <= LAST_PORT && uri.getRawAuthority() != null) {
                 if (uri.getRawAuthority().contains("@")) {
                     throw new IllegalArgumentException(what + " is malformed. Expected no user before its host");
                 }

@@ -72,7 +72,8 @@ final class Page {
     }
 
     private static HttpReply read(String file) {
-        try (InputStream in = Objects.requireNonNull(Page.class.getResourceAsStream("page/" + file), file)) {
+        try (InputStream in =
+                Objects.requireNonNull(Page.class.getResourceAsStream("/dev/lockstep/watch/page/" + file), file)) {
             String type = TYPES.get(file.substring(file.lastIndexOf('.') + 1));
             return new HttpReply(200, type + "; charset=utf-8", in.readAllBytes());
         } catch (IOException e) {

@@ -39,8 +39,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class Watch implements AutoCloseable {
 
-    static final Duration INTERVAL = Duration.ofSeconds(1);
-
     private static final Logger LOG = LoggerFactory.getLogger(Watch.class);
 
     /** The polls fall on whole seconds of the monotonic clock. By this much later their answers are in. */
@@ -73,7 +71,7 @@ public final class Watch implements AutoCloseable {
     /** The findings by name, as of the last alarms. */
     private final Map<String, List<Issue>> alarmed = new HashMap<>();
 
-    private volatile Duration censusInterval = INTERVAL;
+    private volatile Duration censusInterval = FollowedDeployment.INTERVAL;
     private boolean awaitsWrites;
     private boolean willPublish;
 
@@ -85,7 +83,7 @@ public final class Watch implements AutoCloseable {
         this.saver = new Saver(store);
         this.alarms = new Alarms(settings.receivers, settings.names(), settings.alarmOn, settings.history, clock);
         this.board = new Board(state(List.of(), List.of(), List.of(), clock.millis()), clock, alarms::failed);
-        this.server = new WebServer(settings.access, board.routes());
+        this.server = new WebServer(settings.access.policy, board.routes());
         this.observatory = new Observatory();
         thread.execute(() -> {
             settings.deployments.forEach((name, deployment) ->
@@ -93,7 +91,7 @@ public final class Watch implements AutoCloseable {
             stored.forEach((name, each) -> alarmed.put(name, each.alarmed()));
             settings.copies.forEach((name, urls) -> {
                 List<Issue> issues = stored.getOrDefault(name, Stored.EMPTY).present();
-                copies.add(new FollowedCopy(name, urls, settings.access::token, settings.copyLag, issues));
+                copies.add(new FollowedCopy(name, urls, settings.access.policy::token, settings.copyLag, issues));
             });
             settings.backups.forEach((name, backup) -> {
                 List<Issue> issues = stored.getOrDefault(name, Stored.EMPTY).present();
@@ -101,7 +99,7 @@ public final class Watch implements AutoCloseable {
             });
             turn();
         });
-        long interval = INTERVAL.toNanos();
+        long interval = FollowedDeployment.INTERVAL.toNanos();
         long first = interval - Math.floorMod(System.nanoTime(), interval) + AFTER_THE_POLLS;
         var unused = thread.scheduleAtFixedRate(guarded(this::turn), first, interval, TimeUnit.NANOSECONDS);
     }
@@ -161,8 +159,9 @@ public final class Watch implements AutoCloseable {
                 .keySet()
                 .forEach(each -> each.look(each.observation.watcher().seen(), now));
         int servers = servers();
-        censusInterval = Duration.ofMillis(
-                Math.min(LONGEST_CENSUS_MILLIS, Math.max(INTERVAL.toMillis(), servers * CENSUS_MILLIS_PER_SERVER)));
+        censusInterval = Duration.ofMillis(Math.min(
+                LONGEST_CENSUS_MILLIS,
+                Math.max(FollowedDeployment.INTERVAL.toMillis(), servers * CENSUS_MILLIS_PER_SERVER)));
         deployments.values().forEach(examiner -> examiner.duty(servers, now));
         copies.forEach(copy -> copy.duty(askers, clock));
         backups.forEach(backup -> backup.duty(askers, now));

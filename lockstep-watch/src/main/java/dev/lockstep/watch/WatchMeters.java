@@ -120,7 +120,7 @@ final class WatchMeters {
             gauge("sync.lag.bytes", tags, state.lagBytes());
             seconds("sync.lag.seconds", tags, state.lagMillis());
             CopyState.Comparison last = state.comparison();
-            if (last != null && !last.failed()) {
+            if (last != null && !CopyRules.failed(last)) {
                 gauge("verify.different", tags, last.different());
             }
         }

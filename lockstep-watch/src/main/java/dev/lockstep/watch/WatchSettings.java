@@ -4,6 +4,7 @@ import dev.lockstep.doctor.Acceptance;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.watch.FollowedBackup.Backup;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -22,9 +23,6 @@ import org.jspecify.annotations.Nullable;
 public final class WatchSettings {
 
     private static final int LONGEST_NAME = 200;
-
-    /** The folder of a backup, and how it is read. */
-    record Backup(Path folder, Supplier<BackupReport> reader) {}
 
     final Access access;
     final Path history;

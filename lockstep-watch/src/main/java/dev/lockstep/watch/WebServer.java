@@ -46,13 +46,13 @@ final class WebServer implements AutoCloseable {
         System.getProperties().putIfAbsent("sun.net.httpserver.nodelay", "true");
     }
 
-    private final Access access;
+    private final AccessPolicy access;
     private final Map<String, Route> routes;
     private final HttpServer server;
     private final ExecutorService threads;
 
     /** Starts to listen, or throws an {@link UncheckedIOException} that says why it cannot. */
-    WebServer(Access access, Map<String, Route> routes) {
+    WebServer(AccessPolicy access, Map<String, Route> routes) {
         this.access = access;
         this.routes = Map.copyOf(routes);
         InetSocketAddress address = access.address();

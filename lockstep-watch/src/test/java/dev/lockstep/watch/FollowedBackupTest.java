@@ -33,7 +33,7 @@ class FollowedBackupTest {
     @Test
     void aFolderThatDoesNotAnswerIsAskedOnceAndReported() {
         List<Runnable> asked = new ArrayList<>();
-        FollowedBackup backup = new FollowedBackup("shop", new WatchSettings.Backup(FOLDER, () -> aged(0)), List.of());
+        FollowedBackup backup = new FollowedBackup("shop", new FollowedBackup.Backup(FOLDER, () -> aged(0)), List.of());
 
         backup.duty(asked::add, START);
         backup.duty(asked::add, START + FollowedBackup.PATIENCE - 1);

@@ -33,7 +33,7 @@ class PageSentencesTest {
     static void read() throws IOException {
         MADE.addAll(Sentences.in(sources("doctor", ".*")));
         MADE.addAll(Sentences.in(
-                sources("watch", "(?!(Access|Board|Page|WatchMeters|WatchSettings|WebServer|HistoryStore)$).*")));
+                sources("watch", "(?!(AccessPolicy|Board|Page|WatchMeters|WatchSettings|WebServer|HistoryStore)$).*")));
         MADE.addAll(
                 Sentences.in(
                         sources(

@@ -19,11 +19,11 @@ class WebServerTest {
 
     @Test
     void otherMachinesNeedAGoodToken() {
-        assertThatThrownBy(() -> Access.of(":9640", null)).hasMessageContaining("needs a token");
-        assertThatThrownBy(() -> Access.of("9640", "secret"))
+        assertThatThrownBy(() -> AccessPolicy.of(":9640", null)).hasMessageContaining("needs a token");
+        assertThatThrownBy(() -> AccessPolicy.of("9640", "secret"))
                 .hasMessageContaining("6 characters")
                 .hasMessageNotContaining("secret");
-        assertThatThrownBy(() -> Access.of("70000", null)).hasMessageContaining("no address");
+        assertThatThrownBy(() -> AccessPolicy.of("70000", null)).hasMessageContaining("no address");
     }
 
     @Test
@@ -52,8 +52,10 @@ class WebServerTest {
 
     @Test
     void everyFileOfThePageIsServed() throws URISyntaxException {
-        String[] files =
-                Path.of(Page.class.getResource("page").toURI()).toFile().list();
+        String[] files = Path.of(
+                        Page.class.getResource("/dev/lockstep/watch/page").toURI())
+                .toFile()
+                .list();
         assertThat(files)
                 .filteredOn(file -> !file.equals("index.html"))
                 .containsExactlyInAnyOrderElementsOf(Page.FILES);
@@ -62,7 +64,7 @@ class WebServerTest {
     private static WebServer start(String token) {
         Map<String, WebServer.Route> routes = new HashMap<>(Page.routes());
         routes.put("/healthz", query -> HttpReply.text(200, "ok"));
-        return new WebServer(Access.of("0", token), routes);
+        return new WebServer(AccessPolicy.of("0", token), routes);
     }
 
     private static String ask(WebServer server, String request, String header) throws IOException {

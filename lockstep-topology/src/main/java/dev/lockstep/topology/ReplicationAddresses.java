@@ -1,0 +1,36 @@
+package dev.lockstep.topology;
+
+import dev.lockstep.topology.ReplicationInfo.AttachedReplica;
+import java.util.List;
+import java.util.function.UnaryOperator;
+
+/** Translates and looks up the addresses in a {@link ReplicationInfo}. */
+final class ReplicationAddresses {
+
+    private ReplicationAddresses() {}
+
+    /** A copy with every address as this process reaches it. */
+    static ReplicationInfo translated(ReplicationInfo info, UnaryOperator<NodeAddress> translation) {
+        List<AttachedReplica> reached = info.replicas().stream()
+                .map(r -> new AttachedReplica(translation.apply(r.address()), r.online(), r.offset(), r.lagSeconds()))
+                .toList();
+        return new ReplicationInfo(
+                info.role(),
+                info.position(),
+                info.parentHistory(),
+                info.parentCut(),
+                info.backlogActive(),
+                info.primary() == null ? null : translation.apply(info.primary()),
+                info.linkUp(),
+                info.linkDownSeconds(),
+                info.syncInProgress(),
+                info.priority(),
+                reached);
+    }
+
+    /** Whether a primary says that this replica is attached to it and has had its copy. */
+    static boolean lists(ReplicationInfo info, NodeAddress replica) {
+        return info.replicas().stream()
+                .anyMatch(attached -> attached.online() && attached.address().equals(replica));
+    }
+}
