@@ -67,6 +67,15 @@ class ArchitectureTest {
             "sync", "CopyContext Serial SpoolRecord Ownership VerifyRun CutOverOrder",
             "readthrough", "CachedDatabase");
 
+    /** The only internal package that other modules may use. */
+    private static final String SHARED = "dev.lockstep.topology.internal";
+
+    private static final String TOPOLOGY_LAYERS =
+            "No other module names a package below `dev.lockstep.topology.internal`. Each uses only"
+                    + " itself and those named after it: `switchover`, `observe`, `probe`, `decide`, `connect`, `config`, `tls`.";
+    private static final String WATCH_LAYERS =
+            "No other module names `dev.lockstep.watch.internal`. Each of its packages uses only"
+                    + " itself and those named after it: `web`, `monitor`, `alarm`, `history`, `model`, `io`.";
     private static final String CLIENT_ROOMS =
             "No other module names `dev.lockstep.client.internal`. Each of its packages uses only"
                     + " itself and those named after it: `path`, `route`, `near`, `durable`, `replica`, `primary`, `link`, `call`, `history`, `command`, `runtime`.";
@@ -182,6 +191,20 @@ class ArchitectureTest {
                         .and(DescribedPredicate.not(assignableTo(Throwable.class)))
                         .should(extendLettuce())));
         rules.put(
+                TOPOLOGY_LAYERS,
+                () -> roomsKeepTheirOrder(TOPOLOGY_LAYERS, apiOf("topology").or(resideInAPackage(SHARED))));
+        rules.put(WATCH_LAYERS, () -> roomsKeepTheirOrder(WATCH_LAYERS, apiOf("watch")));
+        rules.put(
+                "The API packages of `topology` and `watch` hide no type.",
+                holds(classes()
+                        .that(apiOf("topology").or(apiOf("watch")))
+                        .and()
+                        .areTopLevelClasses()
+                        .and()
+                        .doNotHaveSimpleName("package-info")
+                        .should()
+                        .bePublic()));
+        rules.put(
                 CLIENT_ROOMS,
                 () -> roomsKeepTheirOrder(
                         CLIENT_ROOMS, CLIENT_WORDS.or(resideInAPackage("dev.lockstep.client.lettuce"))));
@@ -291,13 +314,15 @@ class ArchitectureTest {
         String module = house.replace(".internal", "..");
         List<String> rooms =
                 words.stream().skip(1).map(room -> house + "." + room).toList();
-        assertThat(CODE.stream().map(JavaClass::getPackageName).filter(name -> name.startsWith(house)))
+        assertThat(CODE.stream()
+                        .map(JavaClass::getPackageName)
+                        .filter(name -> name.startsWith(house) && !name.equals(SHARED)))
                 .hasSameElementsAs(rooms);
         noClasses()
                 .that()
                 .resideOutsideOfPackage(module)
                 .should()
-                .dependOnClassesThat(resideInAPackage(house + ".."))
+                .dependOnClassesThat(resideInAnyPackage(rooms.toArray(String[]::new)))
                 .check(CODE);
         for (int i = 0; i < rooms.size(); i++) {
             String[] allowed = rooms.subList(i, rooms.size()).toArray(String[]::new);

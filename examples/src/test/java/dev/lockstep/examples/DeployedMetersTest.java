@@ -50,7 +50,8 @@ class DeployedMetersTest {
 
     @Test
     void theManualOfWatchListsEveryMeter() {
-        String source = Repository.read("lockstep-watch/src/main/java/dev/lockstep/watch/WatchMeters.java");
+        String source =
+                Repository.read("lockstep-watch/src/main/java/dev/lockstep/watch/internal/web/WatchMeters.java");
 
         assertThat(meters(source)).isNotEmpty().isSubsetOf(metrics("docs/watch.md"));
     }

@@ -51,9 +51,9 @@ class DocumentedJsonTest {
                 "dev.lockstep.cli.data.FolderFacts",
                 "dev.lockstep.cli.data.VerifyFacts",
                 "dev.lockstep.cli.drill.UpFacts",
-                "dev.lockstep.watch.WatchState",
-                "dev.lockstep.watch.History$Picture",
-                "dev.lockstep.watch.Alarm",
+                "dev.lockstep.watch.internal.model.WatchState",
+                "dev.lockstep.watch.internal.history.History$Picture",
+                "dev.lockstep.watch.internal.alarm.Alarm",
                 "dev.lockstep.watch.CopyState"
             })
     void thePageExplainsEveryField(Class<?> record) throws IOException {

@@ -1,5 +1,11 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.config.Credentials;
+import dev.lockstep.topology.internal.config.DeploymentUri;
+import dev.lockstep.topology.internal.config.LettuceSettings;
+import dev.lockstep.topology.internal.config.Login;
+import dev.lockstep.topology.internal.config.TimeoutDefaults;
+import dev.lockstep.topology.internal.tls.TlsSource;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisCredentials;
 import io.lettuce.core.RedisCredentialsProvider;

@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.decide.FailoverEstimates;
 import java.time.Duration;
 
 /**

@@ -1,5 +1,7 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.connect.FreshNames;
+import dev.lockstep.topology.internal.connect.HandshakeLimit;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.metrics.CommandLatencyRecorder;

@@ -1,5 +1,7 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.Hosts;
+
 /**
  * The host and port under which clients reach one server process.
  *

@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.decide.AnnouncedAddress;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;

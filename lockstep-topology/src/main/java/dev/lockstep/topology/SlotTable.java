@@ -2,6 +2,7 @@ package dev.lockstep.topology;
 
 import dev.lockstep.topology.internal.KeySlot;
 import dev.lockstep.topology.internal.NodeLine;
+import dev.lockstep.topology.internal.decide.ClusterNodes;
 import java.util.BitSet;
 import java.util.Collections;
 import java.util.NavigableMap;

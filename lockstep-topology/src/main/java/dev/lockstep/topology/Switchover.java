@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.switchover.SwitchoverRun;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;

@@ -1,5 +1,8 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.observe.WatcherLoop;
+import dev.lockstep.topology.internal.probe.MonitorPace;
+import dev.lockstep.topology.internal.probe.Pace;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;

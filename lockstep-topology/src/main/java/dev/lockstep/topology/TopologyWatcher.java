@@ -1,6 +1,17 @@
 package dev.lockstep.topology;
 
 import dev.lockstep.topology.internal.Patience;
+import dev.lockstep.topology.internal.connect.AsyncClient;
+import dev.lockstep.topology.internal.connect.Dialer;
+import dev.lockstep.topology.internal.observe.Diagnosis;
+import dev.lockstep.topology.internal.observe.Observation;
+import dev.lockstep.topology.internal.observe.WatcherLoop;
+import dev.lockstep.topology.internal.probe.ClientPace;
+import dev.lockstep.topology.internal.probe.NodeAliases;
+import dev.lockstep.topology.internal.probe.Pace;
+import dev.lockstep.topology.internal.probe.ProbeContext;
+import dev.lockstep.topology.internal.probe.SharedValues;
+import dev.lockstep.topology.internal.switchover.AdminConnections;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.resource.ClientResources;

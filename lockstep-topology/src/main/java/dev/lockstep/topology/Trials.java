@@ -1,6 +1,9 @@
 package dev.lockstep.topology;
 
 import dev.lockstep.topology.internal.AdminConnection;
+import dev.lockstep.topology.internal.switchover.AdminConnections;
+import dev.lockstep.topology.internal.switchover.FollowTrial;
+import dev.lockstep.topology.internal.switchover.SentinelVoteCheck;
 import io.lettuce.core.RedisException;
 import java.util.Collection;
 import java.util.List;

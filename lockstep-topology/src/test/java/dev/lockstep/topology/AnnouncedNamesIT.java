@@ -8,6 +8,8 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.topology.internal.decide.PrimaryDecision;
+import dev.lockstep.topology.internal.tls.ClientKey;
 import io.lettuce.core.KillArgs;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.api.sync.RedisCommands;

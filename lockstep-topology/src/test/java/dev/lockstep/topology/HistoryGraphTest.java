@@ -5,6 +5,7 @@ import static dev.lockstep.topology.HistoryGraph.Fate.SURVIVED;
 import static dev.lockstep.topology.HistoryGraph.Fate.UNKNOWN;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.topology.internal.decide.PrimaryDecisionTest;
 import org.junit.jupiter.api.Test;
 
 class HistoryGraphTest {

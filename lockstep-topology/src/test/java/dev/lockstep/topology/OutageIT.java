@@ -32,7 +32,7 @@ class OutageIT {
         try (Watched watched = new Watched(LocalRedis.standalone())) {
             LocalServer primary = watched.servers.primary();
             String name = watched.shard().name();
-            LogLines log = new LogLines(ShardWatch.class.getName());
+            LogLines log = new LogLines("dev.lockstep.topology.ShardWatch");
             try (log) {
                 primary.pause();
                 until("the warning", () -> !told(log, name).isEmpty());
@@ -55,7 +55,7 @@ class OutageIT {
         try (LocalDeployment servers =
                 LocalRedis.standalone().password("secret").start()) {
             String name = servers.primary().host() + ":" + servers.primary().port();
-            LogLines log = new LogLines(ShardWatch.class.getName());
+            LogLines log = new LogLines("dev.lockstep.topology.ShardWatch");
             ClientResources resources = DefaultClientResources.create();
             try (log;
                     TopologyWatcher watcher =

@@ -9,6 +9,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.TopologyException.Kind;
+import dev.lockstep.topology.internal.tls.ClientKey;
 import io.lettuce.core.resource.ClientResources;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -3,6 +3,8 @@ package dev.lockstep.topology;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.lockstep.topology.internal.decide.PrimaryDecisionTest;
+import dev.lockstep.topology.internal.observe.TopologyStructure;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

@@ -1,5 +1,6 @@
 package dev.lockstep.watch;
 
+import dev.lockstep.watch.internal.web.AccessPolicy;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 

@@ -1,5 +1,8 @@
 package dev.lockstep.watch;
 
+import dev.lockstep.watch.internal.io.HttpReply;
+import dev.lockstep.watch.internal.monitor.FollowedCopy;
+import dev.lockstep.watch.internal.web.WebServer;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.net.URI;
 import java.util.Map;

@@ -1,5 +1,6 @@
 package dev.lockstep.watch;
 
+import dev.lockstep.watch.internal.io.Json;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 

@@ -7,6 +7,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.watch.internal.alarm.StandIn;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.function.UnaryOperator;

@@ -3,7 +3,10 @@ package dev.lockstep.watch;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.awaitility.Awaitility.await;
 
-import dev.lockstep.watch.WatchState.DeploymentState;
+import dev.lockstep.watch.internal.io.Json;
+import dev.lockstep.watch.internal.model.Issue;
+import dev.lockstep.watch.internal.model.WatchState;
+import dev.lockstep.watch.internal.model.WatchState.DeploymentState;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -14,17 +17,17 @@ import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 
 /** A running {@link Watch}, as its users see it: by HTTP. */
-final class Watching implements AutoCloseable {
+public final class Watching implements AutoCloseable {
 
-    static final Duration PATIENCE = Duration.ofSeconds(60);
+    public static final Duration PATIENCE = Duration.ofSeconds(60);
 
     private final Watch watch;
 
-    Watching(Path history, UnaryOperator<WatchSettings> settings) {
+    public Watching(Path history, UnaryOperator<WatchSettings> settings) {
         watch = Watch.start(settings.apply(new WatchSettings(Access.of("0", null), history)));
     }
 
-    String get(String path) {
+    public String get(String path) {
         try (InputStream body = watch.uri().resolve(path).toURL().openStream()) {
             return new String(body.readAllBytes(), UTF_8);
         } catch (IOException e) {
@@ -36,7 +39,7 @@ final class Watching implements AutoCloseable {
         return Json.MAPPER.readValue(get("api/v1/state"), WatchState.class);
     }
 
-    WatchState until(Predicate<WatchState> condition) {
+    public WatchState until(Predicate<WatchState> condition) {
         return await().atMost(PATIENCE).pollInterval(Duration.ofMillis(50)).until(this::state, condition);
     }
 
@@ -57,7 +60,7 @@ final class Watching implements AutoCloseable {
                         == replicas);
     }
 
-    static List<String> codes(List<Issue> issues) {
+    public static List<String> codes(List<Issue> issues) {
         return issues.stream().map(Issue::code).toList();
     }
 

@@ -1,0 +1,74 @@
+package dev.lockstep.topology.internal.config;
+
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Tls;
+import io.lettuce.core.ClientOptions;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.SocketOptions;
+import io.lettuce.core.SslOptions;
+import io.lettuce.core.TimeoutOptions;
+import io.lettuce.core.protocol.ProtocolVersion;
+import io.netty.handler.ssl.SslContextBuilder;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Converts a {@link Deployment} to Lettuce's URIs and client options. */
+public final class LettuceSettings {
+
+    private LettuceSettings() {}
+
+    public static RedisURI uri(
+            Deployment deployment, NodeAddress address, Login login, @Nullable Tls tls, int database) {
+        // The timeout of a RedisURI bounds the handshake: a frozen server accepts connections and never answers.
+        RedisURI.Builder uri = RedisURI.builder()
+                .withHost(address.host())
+                .withPort(address.port())
+                .withDatabase(database)
+                .withTimeout(deployment.connectTimeout());
+        if (deployment.clientName() != null && deployment.isGreeted()) {
+            uri.withClientName(deployment.clientName());
+        }
+        if (tls != null) {
+            uri.withSsl(true).withVerifyPeer(tls.verifyPeer());
+        }
+        RedisURI built =
+                login.credentials().addTo(uri, deployment.connectTimeout()).build();
+        if (!deployment.isGreeted() || !NewerLettuceOptions.TOLERATES_REFUSED_SETINFO) {
+            built.setLibraryName("");
+            built.setLibraryVersion("");
+        }
+        return built;
+    }
+
+    /** @param reauthenticate whether open connections log in again when a provider streams new credentials */
+    public static ClientOptions options(
+            Deployment deployment, boolean reauthenticate, @Nullable Consumer<SslContextBuilder> keys) {
+        ClientOptions.Builder options = ClientOptions.builder()
+                .autoReconnect(false)
+                .disconnectedBehavior(ClientOptions.DisconnectedBehavior.REJECT_COMMANDS)
+                .timeoutOptions(TimeoutOptions.create())
+                // HELLO was answered already; PING would keep a node that is loading its data from being observed
+                .pingBeforeActivateConnection(false)
+                .socketOptions(SocketOptions.builder()
+                        .connectTimeout(deployment.connectTimeout())
+                        .keepAlive(true)
+                        .tcpNoDelay(true)
+                        .build());
+        NewerLettuceOptions.applyTo(options);
+        if (!deployment.isGreeted()) {
+            options.protocolVersion(ProtocolVersion.RESP2);
+        }
+        if (reauthenticate) {
+            options.reauthenticateBehavior(ClientOptions.ReauthenticateBehavior.ON_NEW_CREDENTIALS);
+        }
+        if (keys != null) {
+            options.sslOptions(SslOptions.builder()
+                    .jdkSslProvider()
+                    .handshakeTimeout(deployment.connectTimeout())
+                    .sslContext(keys)
+                    .build());
+        }
+        return options.build();
+    }
+}

@@ -1,0 +1,99 @@
+package dev.lockstep.topology.internal.connect;
+
+import dev.lockstep.topology.LentClient;
+import io.lettuce.core.ConnectionBuilder;
+import io.lettuce.core.ConnectionFuture;
+import io.lettuce.core.RedisChannelHandler;
+import io.lettuce.core.RedisChannelWriter;
+import io.lettuce.core.StatefulRedisConnectionImpl;
+import io.lettuce.core.api.StatefulConnection;
+import io.lettuce.core.api.sync.RedisCommands;
+import io.lettuce.core.codec.RedisCodec;
+import io.lettuce.core.metrics.CommandLatencyRecorder;
+import io.lettuce.core.protocol.PushHandler;
+import io.lettuce.core.resource.ClientResources;
+import io.netty.bootstrap.Bootstrap;
+import io.netty.channel.EventLoop;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.WeakHashMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
+
+/**
+ * A Lettuce client whose connections have no {@code sync()}. Lettuce builds that proxy of a thousand methods with the first connection,
+ * even if it is never used. This takes most of a second of processor time while the process starts.
+ *
+ * <p>It knows the event loop of each connection, so that a watcher can tell a silent server from a stalled thread. It is not final,
+ * since the client's simulation replaces its sockets.
+ */
+public class AsyncClient extends LentClient {
+
+    /** By connection, also by one that is still being opened. Guarded by itself. */
+    private final Map<Object, EventLoop> eventLoops = new WeakHashMap<>();
+
+    public AsyncClient(ClientResources resources) {
+        super(resources, recorder -> CommandLatencyRecorder.disabled());
+    }
+
+    /** Chooses the event loop as Netty would. */
+    @Override
+    protected <K, V, T extends RedisChannelHandler<K, V>> ConnectionFuture<T> initializeChannelAsync(
+            ConnectionBuilder builder) {
+        Bootstrap bootstrap = builder.bootstrap();
+        EventLoop eventLoop = bootstrap.config().group().next();
+        synchronized (eventLoops) {
+            eventLoops.put(builder.connection(), eventLoop);
+        }
+        return super.initializeChannelAsync(builder.bootstrap(bootstrap.clone(eventLoop)));
+    }
+
+    public EventLoop eventLoopOf(StatefulConnection<?, ?> connection) {
+        synchronized (eventLoops) {
+            return Objects.requireNonNull(eventLoops.get(connection));
+        }
+    }
+
+    /** A future that is done when each event loop of this client has run a task, or has ended. */
+    public CompletableFuture<Void> round() {
+        Set<EventLoop> used;
+        synchronized (eventLoops) {
+            used = Set.copyOf(eventLoops.values());
+        }
+        return CompletableFuture.allOf(used.stream().map(AsyncClient::pass).toArray(CompletableFuture<?>[]::new));
+    }
+
+    private static CompletableFuture<Void> pass(EventLoop eventLoop) {
+        try {
+            return CompletableFuture.runAsync(() -> {}, eventLoop);
+        } catch (RejectedExecutionException ended) {
+            return CompletableFuture.completedFuture(null);
+        }
+    }
+
+    @Override
+    protected <K, V> StatefulRedisConnectionImpl<K, V> newStatefulRedisConnection(
+            RedisChannelWriter writer, PushHandler pushHandler, RedisCodec<K, V> codec, Duration timeout) {
+        return new Connection<>(writer, pushHandler, codec, timeout);
+    }
+
+    private static final class Connection<K, V> extends StatefulRedisConnectionImpl<K, V> {
+
+        Connection(RedisChannelWriter writer, PushHandler pushHandler, RedisCodec<K, V> codec, Duration timeout) {
+            super(writer, pushHandler, codec, timeout);
+        }
+
+        @Override
+        @SuppressWarnings("NullAway") // the constructor calls it, so it must not throw
+        protected RedisCommands<K, V> newRedisSyncCommandsImpl() {
+            return null;
+        }
+
+        @Override
+        public RedisCommands<K, V> sync() {
+            throw new UnsupportedOperationException("This connection is used asynchronously only");
+        }
+    }
+}

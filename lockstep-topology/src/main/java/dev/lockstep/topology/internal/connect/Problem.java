@@ -1,0 +1,162 @@
+package dev.lockstep.topology.internal.connect;
+
+import dev.lockstep.topology.TopologyException.Kind;
+import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.ErrorCode;
+import dev.lockstep.topology.internal.ProblemText;
+import dev.lockstep.topology.internal.config.Credentials;
+import io.lettuce.core.RedisCommandExecutionException;
+import java.net.ConnectException;
+import java.net.UnknownHostException;
+import java.nio.channels.UnresolvedAddressException;
+import java.util.Locale;
+import java.util.concurrent.TimeoutException;
+import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Why one server cannot be used, in words for people.
+ *
+ * @param lasting whether trying again soon is no use
+ */
+public record Problem(Kind kind, String text, boolean lasting) {
+
+    /** Of an address whose settings are right, since it has answered before. */
+    public static final Problem CLOSING = new Problem(
+            Kind.UNREACHABLE, "it closes new connections, as a proxy does that has no server behind it", false);
+
+    /** What an exception of Lettuce says about a server that was expected to be a data node or a sentinel. */
+    public static Problem of(Throwable failure, ConnectionStyle style) {
+        for (Throwable at : Causes.of(failure)) {
+            if (at instanceof RedisCommandExecutionException) {
+                return ofReply(String.valueOf(at.getMessage()), style.sentinel());
+            }
+            if (at instanceof Credentials.Failure) {
+                return new Problem(
+                        style.sentinel() ? Kind.SENTINEL_AUTHENTICATION : Kind.AUTHENTICATION,
+                        "it was not asked, since " + at.getMessage(),
+                        false);
+            }
+            if (at instanceof UnknownHostException || at instanceof UnresolvedAddressException) {
+                return new Problem(Kind.UNREACHABLE, ProblemText.UNRESOLVED, true);
+            }
+            if (at instanceof ConnectException
+                    && String.valueOf(at.getMessage()).contains("refused")) {
+                return new Problem(Kind.UNREACHABLE, ProblemText.REFUSED + " (connection refused)", true);
+            }
+            if (at instanceof TimeoutException) { // of the JDK, without a message
+                return silence(style);
+            }
+            if (at instanceof SSLException && !String.valueOf(at.getMessage()).contains("timed out")) {
+                return ofTls(String.valueOf(at.getMessage()), style);
+            }
+        }
+        String text = Causes.rootText(failure);
+        if (text.contains("timed out")) {
+            return silence(style);
+        }
+        if (!style.tls() && text.contains("nvalid first byte")) {
+            return new Problem(
+                    Kind.TLS,
+                    "it does not speak the Redis protocol in plain text; if it wants TLS, " + style.otherwise(),
+                    true);
+        }
+        if (isClosing(failure)) {
+            return new Problem(
+                    Kind.UNREACHABLE,
+                    CLOSING.text + "; if " + (style.tls() ? "that port has no TLS, " : "it wants TLS, ")
+                            + style.otherwise(),
+                    false);
+        }
+        return new Problem(Kind.UNREACHABLE, text, false);
+    }
+
+    /** Whether the other side has closed a new connection during the handshake. */
+    public static boolean isClosing(Throwable failure) {
+        String text = Causes.rootText(failure);
+        return text.contains("closed prematurely")
+                || text.contains(ProbeConnection.REASON_LOST)
+                || text.contains("Connection reset");
+    }
+
+    private static Problem ofTls(String text, ConnectionStyle style) {
+        if (text.contains("No subject alternative names")) {
+            return new Problem(
+                    Kind.TLS,
+                    "its certificate does not name this IP address (" + text + "). If all nodes share one host name,"
+                            + " add addressTranslation=*=NAME to the URI; else check caFile and verifyPeer",
+                    true);
+        }
+        String why = text.contains("not an SSL/TLS record")
+                ? "it does not speak TLS; give its TLS port, or " + style.otherwise()
+                : "the TLS handshake failed (" + text + "); check caFile, certFile, keyFile and verifyPeer";
+        return new Problem(Kind.TLS, why, true);
+    }
+
+    /** What an error reply means. */
+    static Problem ofReply(String reply, boolean sentinel) {
+        Kind authentication = sentinel ? Kind.SENTINEL_AUTHENTICATION : Kind.AUTHENTICATION;
+        String give =
+                sentinel ? "sentinelPassword (and sentinelUsername)" : "the password (and user) of the data nodes";
+        ErrorCode code = ErrorCode.of(reply);
+        if (code == ErrorCode.NOAUTH) {
+            return new Problem(authentication, "it wants a password and none was given; give " + give, true);
+        }
+        if (code == ErrorCode.WRONGPASS || reply.toLowerCase(Locale.ROOT).startsWith("err invalid password")) {
+            return new Problem(
+                    authentication, "it refuses the credentials (" + firstWords(reply) + "); check " + give, true);
+        }
+        if (code == ErrorCode.NOPERM) {
+            return new Problem(
+                    authentication,
+                    "its user may not run what Lockstep needs (" + firstWords(reply) + "); grant "
+                            + (sentinel
+                                    ? "+sentinel +psubscribe +hello"
+                                    : "+info +hello, and in a cluster +cluster|nodes"),
+                    true);
+        }
+        if (reply.startsWith("ERR SELECT is not allowed") || reply.startsWith("ERR DB index is out of range")) {
+            return new Problem(
+                    Kind.WRONG_SERVER, "it has no such database (" + firstWords(reply) + "); use database 0", true);
+        }
+        if (sentinel
+                && reply.startsWith("ERR unknown command")
+                && reply.toLowerCase(Locale.ROOT).contains("sentinel")) {
+            return new Problem(
+                    Kind.WRONG_SERVER,
+                    "it is a data node, not a sentinel; give the address of a sentinel (usually port 26379)"
+                            + " or use redis:// for a single server",
+                    true);
+        }
+        return new Problem(Kind.UNREACHABLE, "it answers " + firstWords(reply), false);
+    }
+
+    /** The problem of a server whose mode is not the expected one; null if the mode fits, or is not reported. */
+    public static @Nullable Problem ofMode(@Nullable String mode, boolean cluster) {
+        String text = null;
+        if ("sentinel".equals(mode)) {
+            text = "it is a sentinel, not a data node; use redis-sentinel://host:26379#name for sentinels";
+        } else if ("cluster".equals(mode) && !cluster) {
+            text = "it is a node of a Redis Cluster; use redis-cluster:// for a cluster";
+        } else if (cluster && mode != null && !mode.equals("cluster")) {
+            text = "it is not a node of a Redis Cluster (its cluster support is disabled); use"
+                    + " redis://host:port for a single server or redis-sentinel://host:26379#name for sentinels";
+        }
+        return text == null ? null : new Problem(Kind.WRONG_SERVER, text, true);
+    }
+
+    /** The problem of a server that has not answered in time. */
+    public static Problem silence(ConnectionStyle style) {
+        // A server without TLS takes the handshake for an unfinished command and waits for the rest of it
+        String hint = style.tls() ? "; if that port has no TLS, " + style.otherwise() : "";
+        return new Problem(Kind.UNREACHABLE, ProblemText.LATE + hint, false);
+    }
+
+    public static Problem late(String what) {
+        return new Problem(Kind.UNREACHABLE, what, false);
+    }
+
+    private static String firstWords(String reply) {
+        return reply.length() > 120 ? reply.substring(0, 120) + "…" : reply;
+    }
+}

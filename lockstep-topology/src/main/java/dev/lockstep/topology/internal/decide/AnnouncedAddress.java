@@ -1,0 +1,77 @@
+package dev.lockstep.topology.internal.decide;
+
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ReplicationInfo;
+import org.jspecify.annotations.Nullable;
+
+/** Explains a replica that is in sync with its primary, but is not reached at the address that it announces. */
+public final class AnnouncedAddress {
+    /* A server in a container announces its internal address by default. It is alive, so "bring it back" would be no help. */
+
+    /** Replicas acknowledge every second. One that died or froze is attached for up to a minute more. */
+    private static final long RECENT_SECONDS = 3;
+
+    private AnnouncedAddress() {}
+
+    /**
+     * Adds a hint to the node's problem if its announced address may be the cause.
+     *
+     * @param leads its primary's INFO; null without a primary that answers, and for a primary
+     */
+    public static Node explained(Node node, @Nullable ReplicationInfo leads, Deployment deployment) {
+        String problem = String.valueOf(node.problem());
+        if (leads != null && isInStep(leads, node.address())) {
+            return withProblem(
+                    node, "it " + problem(node.address(), problem, deployment.mode() == Deployment.Mode.CLUSTER));
+        }
+        // Servers that were set up on one machine name each other by a loopback address, which fails from elsewhere.
+        boolean elsewhere =
+                node.address().isLoopback() && deployment.seeds().stream().noneMatch(NodeAddress::isLoopback);
+        return elsewhere
+                ? withProblem(
+                        node,
+                        problem
+                                + ". The other servers name this address, which cannot be reached from here: let"
+                                + " the server announce one that clients reach, or add addressTranslation to the URI")
+                : node;
+    }
+
+    /** Whether the primary has just heard from the replica, and the replica is in sync. */
+    public static boolean isInStep(ReplicationInfo leads, NodeAddress replica) {
+        return leads.replicas().stream()
+                .anyMatch(attached -> attached.address().equals(replica)
+                        && attached.online()
+                        // A replica is online once the copy is sent. Only an acknowledgement shows that it is loaded.
+                        && (attached.offset() > 0 || leads.position().offset() == 0)
+                        && attached.lagSeconds() >= 0
+                        && attached.lagSeconds() <= RECENT_SECONDS
+                        && leads.position().offset() - attached.offset() <= ReplicaCheck.FAR_BEHIND);
+    }
+
+    /**
+     * The problem and its fix, as a phrase that follows the replica's address.
+     *
+     * @param why why the replica is not reached
+     * @param cluster whether it is a node of a Redis Cluster, where the setting has another name
+     */
+    public static String problem(NodeAddress announced, String why, boolean cluster) {
+        return "is in step with its primary, but not reached from here at the address that it announces: " + why
+                + ". Add addressTranslation=" + announced + "=HOST:PORT to the URI, with the address by which you reach"
+                + " it, or set its " + (cluster ? "cluster" : "replica")
+                + "-announce-ip to an address that all clients reach";
+    }
+
+    /** A copy of the node with another description of its problem. */
+    public static Node withProblem(Node node, String problem) {
+        return new Node(
+                node.address(),
+                node.runId(),
+                node.info(),
+                node.reachable(),
+                problem,
+                node.version(),
+                node.promotable());
+    }
+}

@@ -1,0 +1,38 @@
+package dev.lockstep.topology.internal.switchover;
+
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.internal.AdminConnection;
+import dev.lockstep.topology.internal.ErrorCode;
+import io.lettuce.core.RedisCommandExecutionException;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** Checks whether a sentinel's ACL allows the vote requests of the other sentinels. */
+public final class SentinelVoteCheck {
+
+    private SentinelVoteCheck() {}
+
+    /** As {@link #tryVote}, but null if the sentinel replies with an error. */
+    public static @Nullable String userWithoutVote(AdminConnection sentinel, Deployment deployment) {
+        try {
+            return tryVote(sentinel, deployment);
+        } catch (RedisCommandExecutionException notTold) {
+            return null;
+        }
+    }
+
+    /** The user that sentinels log in with, if it may not request votes; else null. */
+    public static @Nullable String tryVote(AdminConnection sentinel, Deployment deployment) {
+        // With a star in the place of a candidate's id, the question casts no vote.
+        String question = "SENTINEL IS-MASTER-DOWN-BY-ADDR 127.0.0.1 1 0 *";
+        String configured =
+                sentinel.askForMap("SENTINEL", "CONFIG", "GET", "sentinel-user").getOrDefault("sentinel-user", "");
+        String user = configured.isEmpty() ? "default" : configured;
+        if (!user.equals(Objects.requireNonNullElse(deployment.sentinelUsername(), "default"))) {
+            String answer = sentinel.ask(("ACL DRYRUN " + user + " " + question).split(" ", -1));
+            return answer.equals("OK") ? null : user;
+        }
+        String refusal = sentinel.refusal(question.split(" ", -1));
+        return ErrorCode.of(refusal) == ErrorCode.NOPERM ? user : null;
+    }
+}

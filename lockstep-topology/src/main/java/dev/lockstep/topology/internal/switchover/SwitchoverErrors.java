@@ -1,0 +1,38 @@
+package dev.lockstep.topology.internal.switchover;
+
+import dev.lockstep.topology.ShellText;
+import dev.lockstep.topology.SwitchoverException;
+import java.util.List;
+
+/** Creates the exceptions of a switchover. */
+final class SwitchoverErrors {
+
+    private SwitchoverErrors() {}
+
+    /** The exception for a switchover that was not begun, since it would not have been safe. */
+    static SwitchoverException refused(String reason) {
+        return new SwitchoverException(false, "The switchover was refused: " + reason + ". Nothing was changed");
+    }
+
+    /**
+     * As {@link #refused(String)}, with lines for a shell.
+     *
+     * @param reason ends with what the lines do
+     */
+    static SwitchoverException refused(String reason, List<String> lines) {
+        String choice = lines.stream().anyMatch(ShellText::isDecision)
+                ? ". A line with # is for you to decide, and runs without the #"
+                : "";
+        return new SwitchoverException(
+                false,
+                "The switchover was refused: " + reason + choice + ":\n  " + String.join("\n  ", lines)
+                        + "\nNothing was changed");
+    }
+
+    /** Wraps a failure of the switchover's thread, so that it also has the caller's stack trace. */
+    static SwitchoverException withCallerStack(SwitchoverException failure) {
+        SwitchoverException copy = new SwitchoverException(failure.changed(), String.valueOf(failure.getMessage()));
+        copy.initCause(failure);
+        return copy;
+    }
+}

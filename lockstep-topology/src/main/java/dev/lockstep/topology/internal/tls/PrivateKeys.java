@@ -1,0 +1,126 @@
+package dev.lockstep.topology.internal.tls;
+
+import java.io.IOException;
+import java.security.GeneralSecurityException;
+import java.security.KeyFactory;
+import java.security.NoSuchAlgorithmException;
+import java.security.PrivateKey;
+import java.security.spec.InvalidKeySpecException;
+import java.security.spec.PKCS8EncodedKeySpec;
+import java.util.HexFormat;
+import java.util.List;
+import javax.crypto.Cipher;
+import javax.crypto.EncryptedPrivateKeyInfo;
+import javax.crypto.SecretKeyFactory;
+import javax.crypto.spec.PBEKeySpec;
+import org.jspecify.annotations.Nullable;
+
+/** The private key of a PEM file, in any of the forms that OpenSSL has written. */
+final class PrivateKeys {
+    /* The JDK reads one form, PKCS#8: an envelope that names the algorithm. The older ones are what is inside of it. */
+
+    private static final List<String> ALGORITHMS = List.of("RSA", "EC", "EdDSA", "RSASSA-PSS", "DSA");
+    private static final byte[] VERSION = Der.element(Der.INTEGER, new byte[1]);
+    private static final byte[] RSA = HexFormat.of().parseHex("06092a864886f70d0101010500");
+    private static final byte[] EC = HexFormat.of().parseHex("06072a8648ce3d0201");
+    private static final String CONVERT = "convert it: openssl pkcs8 -topk8 -in OLD -out NEW";
+
+    private PrivateKeys() {}
+
+    /**
+     * The first private key among the blocks; null if there is none.
+     *
+     * @throws GeneralSecurityException if it cannot be read, with what to do about it
+     */
+    static @Nullable PrivateKey first(List<Pem> blocks, @Nullable String password) throws GeneralSecurityException {
+        for (Pem block : blocks) {
+            if (block.label().endsWith("PRIVATE KEY")) {
+                try {
+                    return read(block, password);
+                } catch (IndexOutOfBoundsException e) {
+                    throw new GeneralSecurityException("its private key is cut short or damaged", e);
+                }
+            }
+        }
+        return null;
+    }
+
+    private static PrivateKey read(Pem block, @Nullable String password) throws GeneralSecurityException {
+        if (block.isEncryptedTheOldWay()) {
+            throw new GeneralSecurityException(
+                    "its private key is encrypted in a way that only OpenSSL knows; " + CONVERT);
+        }
+        return switch (block.label()) {
+            case "PRIVATE KEY" -> ofPkcs8(block.bytes());
+            case "ENCRYPTED PRIVATE KEY" -> ofPkcs8(decrypted(block.bytes(), password));
+            case "RSA PRIVATE KEY" -> ofPkcs8(enveloped(block.bytes(), RSA));
+            case "EC PRIVATE KEY" -> ofPkcs8(enveloped(block.bytes(), EC, curve(block.bytes())));
+            case "OPENSSH PRIVATE KEY" ->
+                throw new GeneralSecurityException("its private key is in the form of OpenSSH; convert a copy of it:"
+                        + " ssh-keygen -p -m PKCS8 -f COPY");
+            default ->
+                throw new GeneralSecurityException(
+                        "its private key has the unknown form " + block.label() + "; " + CONVERT);
+        };
+    }
+
+    private static byte[] enveloped(byte[] key, byte[]... algorithm) {
+        return Der.element(Der.SEQUENCE, VERSION, Der.element(Der.SEQUENCE, algorithm), Der.element(Der.OCTETS, key));
+    }
+
+    /** The curve, which the older form names after the key. */
+    private static byte[] curve(byte[] key) throws GeneralSecurityException {
+        Der parts = new Der(new Der(key).next());
+        while (parts.hasMore()) {
+            int tag = parts.tag();
+            byte[] part = parts.next();
+            if (tag == Der.FIRST_OPTION) {
+                return part;
+            }
+        }
+        throw new GeneralSecurityException("its private key does not name its curve; " + CONVERT);
+    }
+
+    private static byte[] decrypted(byte[] key, @Nullable String password) throws GeneralSecurityException {
+        if (password == null) {
+            throw new GeneralSecurityException(
+                    "its private key is encrypted; give its password with keyPassword or keyPasswordFile");
+        }
+        String algorithm = "";
+        try {
+            EncryptedPrivateKeyInfo info = new EncryptedPrivateKeyInfo(key);
+            // PBES2 is the name of a family. Only the text of the parameters names the member.
+            algorithm = info.getAlgName().equals("PBES2") || info.getAlgName().equals("1.2.840.113549.1.5.13")
+                    ? String.valueOf(info.getAlgParameters())
+                    : info.getAlgName();
+            Cipher cipher = Cipher.getInstance(algorithm);
+            cipher.init(
+                    Cipher.DECRYPT_MODE,
+                    SecretKeyFactory.getInstance(algorithm).generateSecret(new PBEKeySpec(password.toCharArray())),
+                    info.getAlgParameters());
+            return info.getKeySpec(cipher).getEncoded();
+        } catch (NoSuchAlgorithmException | IOException e) {
+            throw new GeneralSecurityException(
+                    "its private key is encrypted in a way that Java does not know"
+                            + (algorithm.isEmpty() ? "" : " (" + algorithm + ")") + "; " + CONVERT,
+                    e);
+        } catch (GeneralSecurityException e) {
+            throw new GeneralSecurityException(
+                    "the password of keyPassword or keyPasswordFile does not open its private key", e);
+        }
+    }
+
+    private static PrivateKey ofPkcs8(byte[] key) throws GeneralSecurityException {
+        PKCS8EncodedKeySpec spec = new PKCS8EncodedKeySpec(key);
+        for (String algorithm : ALGORITHMS) {
+            try {
+                return KeyFactory.getInstance(algorithm).generatePrivate(spec);
+            } catch (InvalidKeySpecException | NoSuchAlgorithmException e) {
+                // of another algorithm
+            }
+        }
+        throw new GeneralSecurityException(
+                "its private key is damaged, or of an algorithm that Java does not know; expected one of "
+                        + String.join(", ", ALGORITHMS));
+    }
+}

@@ -1,0 +1,238 @@
+package dev.lockstep.topology.internal.tls;
+
+import dev.lockstep.topology.Tls;
+import dev.lockstep.topology.internal.FileText;
+import io.netty.handler.ssl.SslContextBuilder;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.PrivateKey;
+import java.security.PublicKey;
+import java.security.Signature;
+import java.security.cert.CertificateException;
+import java.security.cert.CertificateFactory;
+import java.security.cert.X509Certificate;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.function.Supplier;
+import javax.net.ssl.KeyManagerFactory;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * What is in the files of a {@link Tls}: read at once, and again for a new connection if a file has changed, as certificates are renewed.
+ * While the new files cannot be used, the old content stays.
+ *
+ * <p>Thread-safe.
+ */
+final class TlsFiles {
+
+    private static final Logger LOG = LoggerFactory.getLogger(TlsFiles.class);
+    private static final char[] IN_MEMORY = new char[0];
+
+    private final Tls tls;
+    private final Supplier<@Nullable String> keyPassword;
+    private List<Object> state;
+    private Content content;
+
+    private record Content(
+            @Nullable List<X509Certificate> trusted,
+            @Nullable KeyManagerFactory own) {}
+
+    /** @throws IllegalArgumentException if a file cannot be used, with its name, that of its option, and what to do */
+    TlsFiles(Tls tls, Supplier<@Nullable String> keyPassword) {
+        this.tls = tls;
+        this.keyPassword = keyPassword;
+        this.state = state();
+        this.content = read();
+    }
+
+    /** Sets the trusted certificates and the client's own. */
+    void use(SslContextBuilder ssl) {
+        Content now = now();
+        if (now.trusted != null) {
+            ssl.trustManager(now.trusted.toArray(X509Certificate[]::new));
+        }
+        if (now.own != null) {
+            ssl.keyManager(now.own);
+        }
+    }
+
+    private synchronized Content now() {
+        List<Object> seen = state();
+        if (!seen.equals(state)) {
+            state = seen; // even if reading fails, so that a bad file is logged once
+            try {
+                content = read();
+            } catch (IllegalArgumentException e) {
+                LOG.warn("{}. Lockstep keeps the previous certificates and key", e.getMessage());
+            }
+        }
+        return content;
+    }
+
+    /** The files' times and sizes, which change when a file is rewritten or replaced. */
+    private List<Object> state() {
+        List<Object> state = new ArrayList<>();
+        for (Path file : new Path[] {tls.caFile(), tls.certFile(), tls.keyFile()}) {
+            if (file != null) {
+                try {
+                    BasicFileAttributes attributes = Files.readAttributes(file, BasicFileAttributes.class);
+                    state.add(attributes.lastModifiedTime());
+                    state.add(attributes.size());
+                } catch (IOException e) {
+                    state.add("gone");
+                }
+            }
+        }
+        return state;
+    }
+
+    private Content read() {
+        Path caFile = tls.caFile();
+        Path keyFile = tls.keyFile();
+        Path certFile = tls.certFile() == null ? keyFile : tls.certFile();
+        return new Content(
+                caFile == null ? null : certificates("caFile", caFile, bytes("caFile", caFile)),
+                keyFile == null || certFile == null ? null : own(certFile, keyFile));
+    }
+
+    private KeyManagerFactory own(Path certFile, Path keyFile) {
+        byte[] bytes = bytes("keyFile", keyFile);
+        List<Pem> blocks = Pem.blocks(bytes);
+        String password = keyPassword.get();
+        try {
+            return blocks.isEmpty()
+                    ? ofKeyStore(certFile, keyFile, password)
+                    : ofPem(certFile, keyFile, blocks, password);
+        } catch (GeneralSecurityException | IOException e) {
+            throw new IllegalArgumentException("keyFile " + keyFile + " cannot be used: " + e.getMessage(), e);
+        }
+    }
+
+    private static KeyManagerFactory ofPem(Path certFile, Path keyFile, List<Pem> blocks, @Nullable String password)
+            throws GeneralSecurityException, IOException {
+        PrivateKey key = PrivateKeys.first(blocks, password);
+        if (key == null) {
+            throw new GeneralSecurityException("it has no private key, only "
+                    + String.join(", ", blocks.stream().map(Pem::label).toList())
+                    + "; are certFile and keyFile exchanged?");
+        }
+        if (certFile.equals(keyFile) && blocks.stream().noneMatch(TlsFiles::isCertificate)) {
+            throw new GeneralSecurityException("it has no certificate beside the key; name its file with certFile");
+        }
+        List<X509Certificate> chain = certificates("certFile", certFile, bytes("certFile", certFile));
+        if (!belongTogether(key, chain.get(0).getPublicKey())) {
+            throw new GeneralSecurityException("it is not the key of the first certificate in certFile " + certFile);
+        }
+        KeyStore store = KeyStore.getInstance("PKCS12");
+        store.load(null, IN_MEMORY);
+        store.setKeyEntry("own", key, IN_MEMORY, chain.toArray(X509Certificate[]::new));
+        return keyManagers(store, IN_MEMORY);
+    }
+
+    private static KeyManagerFactory ofKeyStore(Path certFile, Path keyFile, @Nullable String password)
+            throws GeneralSecurityException {
+        if (!certFile.equals(keyFile)) {
+            throw new GeneralSecurityException("it is not PEM; expected -----BEGIN PRIVATE KEY-----, or a key store"
+                    + " (.p12, .pfx) that has the certificate in it, without certFile");
+        }
+        char[] secret = password == null ? new char[0] : password.toCharArray();
+        KeyStore store;
+        try {
+            store = KeyStore.getInstance(keyFile.toFile(), secret);
+        } catch (IOException e) {
+            throw new GeneralSecurityException(
+                    password == null
+                            ? "it is a key store with a password, or damaged; give the password with keyPassword or"
+                                    + " keyPasswordFile"
+                            : "the password of keyPassword or keyPasswordFile does not open it, or it is damaged",
+                    e);
+        } catch (GeneralSecurityException e) {
+            throw new GeneralSecurityException(
+                    "it is neither PEM nor a key store; expected -----BEGIN PRIVATE KEY-----, or a file such as"
+                            + " client.p12",
+                    e);
+        }
+        for (String alias : Collections.list(store.aliases())) {
+            if (store.isKeyEntry(alias)) {
+                return keyManagers(store, secret);
+            }
+        }
+        throw new GeneralSecurityException("it is a key store without a private key; expected that of this client");
+    }
+
+    private static KeyManagerFactory keyManagers(KeyStore store, char[] password) throws GeneralSecurityException {
+        KeyManagerFactory factory = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+        factory.init(store, password);
+        return factory;
+    }
+
+    /** Tests whether the key matches the certificate. After a mismatch a server only says that the handshake failed. */
+    private static boolean belongTogether(PrivateKey key, PublicKey certified) throws GeneralSecurityException {
+        String algorithm = switch (key.getAlgorithm()) {
+            case "RSA" -> "SHA256withRSA";
+            case "EC" -> "SHA256withECDSA";
+            default -> null;
+        };
+        if (algorithm == null) {
+            return true;
+        }
+        if (!key.getAlgorithm().equals(certified.getAlgorithm())) {
+            return false;
+        }
+        Signature signature = Signature.getInstance(algorithm);
+        signature.initSign(key);
+        byte[] signed = signature.sign();
+        signature.initVerify(certified);
+        return signature.verify(signed);
+    }
+
+    private static boolean isCertificate(Pem block) {
+        return block.label().endsWith("CERTIFICATE");
+    }
+
+    private static List<X509Certificate> certificates(String option, Path file, byte[] bytes) {
+        List<X509Certificate> certificates = new ArrayList<>();
+        try {
+            CertificateFactory factory = CertificateFactory.getInstance("X.509");
+            List<Pem> blocks = Pem.blocks(bytes);
+            for (Pem block : blocks) {
+                if (isCertificate(block)) {
+                    certificates.add(
+                            (X509Certificate) factory.generateCertificate(new ByteArrayInputStream(block.bytes())));
+                }
+            }
+            if (blocks.isEmpty() && bytes.length > 0) { // one certificate as it is
+                certificates.add((X509Certificate) factory.generateCertificate(new ByteArrayInputStream(bytes)));
+            }
+        } catch (CertificateException e) {
+            throw noCertificate(option, file, e);
+        }
+        if (certificates.isEmpty()) {
+            throw noCertificate(option, file, null);
+        }
+        return certificates;
+    }
+
+    private static IllegalArgumentException noCertificate(String option, Path file, @Nullable Exception why) {
+        return new IllegalArgumentException(
+                option + " " + file + " has no certificate that can be read; expected a PEM file with"
+                        + " -----BEGIN CERTIFICATE-----",
+                why);
+    }
+
+    private static byte[] bytes(String option, Path file) {
+        try {
+            return Files.readAllBytes(file);
+        } catch (IOException e) {
+            throw new IllegalArgumentException(option + " " + file + " cannot be read: " + FileText.trouble(e), e);
+        }
+    }
+}

@@ -1,0 +1,103 @@
+package dev.lockstep.watch.internal.alarm;
+
+import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
+
+import dev.lockstep.watch.internal.io.Json;
+import dev.lockstep.watch.internal.io.WholeFile;
+import dev.lockstep.watch.internal.model.AlarmView;
+import dev.lockstep.watch.internal.model.Issue;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import tools.jackson.core.JacksonException;
+
+/** The file in the folder of the history that keeps alarms over a restart. It is replaced whole, and names receivers without secrets. */
+public final class AlarmFile {
+
+    static final int FORMAT = 1;
+
+    private static final Logger LOG = LoggerFactory.getLogger(AlarmFile.class);
+
+    /** What the file holds. */
+    public record Content(
+            int format,
+            Map<String, List<Issue>> findings,
+            Map<String, Outbox.Saved> receivers,
+            Map<String, Folding.Saved> held,
+            List<AlarmView.Delivery> log) {
+        public Content {
+            findings = Map.copyOf(findings);
+            receivers = Map.copyOf(receivers);
+            held = Map.copyOf(held);
+            log = List.copyOf(log);
+        }
+    }
+
+    private final Path file;
+    private boolean failing;
+    private boolean closed;
+
+    public AlarmFile(Path folder) {
+        file = folder.resolve("alarms.json");
+    }
+
+    /** Null if there is none. One that cannot be used is set aside, since a monitor that does not start helps nobody. */
+    public @Nullable Content load() {
+        String why;
+        try {
+            Content content = Json.MAPPER.readValue(Files.readAllBytes(file), Content.class);
+            if (content != null && content.format == FORMAT) {
+                return content;
+            }
+            why = "it has the format of another release";
+        } catch (NoSuchFileException none) {
+            return null;
+        } catch (IOException | JacksonException e) {
+            why = e instanceof IOException ? e.toString() : "it is damaged";
+        }
+        LOG.warn("Cannot use {} ({}). Alarms that waited are lost, and those that hold are sent again", file, why);
+        try {
+            Files.move(file, Path.of(file + ".damaged"), REPLACE_EXISTING);
+        } catch (IOException e) {
+            LOG.debug("{} stays until it is replaced", file, e);
+        }
+        return new Content(FORMAT, Map.of(), Map.of(), Map.of(), List.of());
+    }
+
+    /**
+     * Returns whether it worked, and logs a failure once: a full disk must not stop the alarms.
+     *
+     * @param content is asked only when it is this caller's turn, so that no older content replaces a newer one
+     */
+    synchronized boolean save(Supplier<Content> content) {
+        if (closed) {
+            return true;
+        }
+        try {
+            WholeFile.replace(file, content.get());
+            failing = false;
+        } catch (IOException e) {
+            if (!failing && !Thread.currentThread().isInterrupted()) {
+                LOG.warn(
+                        "Cannot write {} ({}). Alarms are sent meanwhile, but a restart may repeat or lose some",
+                        file,
+                        e.toString());
+                failing = true;
+            }
+        }
+        return !failing;
+    }
+
+    /** Saves a last time. After that the folder may belong to another watch. */
+    synchronized void close(Supplier<Content> content) {
+        save(content);
+        closed = true;
+    }
+}

@@ -1,0 +1,74 @@
+package dev.lockstep.watch.internal.alarm;
+
+import dev.lockstep.watch.internal.model.Event;
+import dev.lockstep.watch.internal.model.Issue;
+import java.time.temporal.ChronoUnit;
+import java.util.Locale;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** Words a change of the primary, or an outage, as a finding, so that every receiver can read it. */
+final class EventAlarm {
+
+    private static final long LONG_OUTAGE = 5_000;
+    private static final Set<String> CHANGES = Set.of(Event.FAILOVER, Event.SWITCHOVER, Event.NEW_PROCESS);
+
+    private EventAlarm() {}
+
+    /** Null for an event that raises no alarm. */
+    static @Nullable Alarm of(String name, Event event, String shardLabel, long now) {
+        boolean lasted = event.outageMillis() != null && event.outageMillis() >= LONG_OUTAGE;
+        boolean isOutage = event.kind().equals(Event.OUTAGE);
+        if (isOutage ? !lasted : !CHANGES.contains(event.kind())) {
+            return null;
+        }
+        Issue issue = new Issue(
+                event.kind(),
+                lasted || event.lostBytes() != null ? "error" : "warn",
+                shardLabel,
+                event.shard(),
+                event.server(),
+                isOutage
+                        ? "the primary " + event.server() + " answers again. " + outage(event)
+                        : change(event) + ". " + outage(event) + ". " + loss(event),
+                isOutage
+                        ? "No application could write in that time"
+                        : "Writes that had not reached the new primary are lost",
+                event.kind().equals(Event.SWITCHOVER)
+                        ? "Nothing to do, if it was planned"
+                        : "See in the log of " + (isOutage ? event.server() : event.former())
+                                + " why it stopped, and that it runs again",
+                event.at());
+        return Alarm.event(name, issue, now);
+    }
+
+    private static String change(Event event) {
+        if (event.server().equals(event.former())) {
+            return (event.kind().equals(Event.NEW_PROCESS) ? "after a failover or a restart, " : "")
+                    + "another primary answers at " + event.server();
+        }
+        return "the new primary is " + event.server() + ", in place of " + event.former()
+                + (event.kind().equals(Event.FAILOVER) ? ", which stopped answering" : "");
+    }
+
+    private static String outage(Event event) {
+        Long millis = event.outageMillis();
+        return millis == null
+                ? "No outage was measured"
+                : String.format(Locale.ROOT, "The outage lasted %.1f s", millis / 1e3);
+    }
+
+    /** It never says that nothing is lost: watch does not see what the former primary took after its last answer. */
+    private static String loss(Event event) {
+        String kept = event.keptUntil() == null
+                ? null
+                : event.keptUntil().truncatedTo(ChronoUnit.SECONDS).toString();
+        if (event.lostBytes() != null) {
+            return "At least " + event.lostBytes() + " bytes of writes are lost"
+                    + (kept == null ? "" : ", but none from before " + kept);
+        }
+        return kept == null
+                ? "What is lost is not known"
+                : "Writes from before " + kept + " are kept, and later ones may be lost";
+    }
+}

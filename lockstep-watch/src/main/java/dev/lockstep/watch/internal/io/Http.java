@@ -1,0 +1,171 @@
+package dev.lockstep.watch.internal.io;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.ConnectException;
+import java.net.HttpURLConnection;
+import java.net.SocketTimeoutException;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Calls to the addresses that the user named. It uses the JDK's older client, which is the lighter one. */
+public final class Http {
+
+    public static final int LAST_PORT = 65_535;
+
+    private static final int LONGEST_BODY = 1 << 20;
+
+    private Http() {}
+
+    /**
+     * Reads an address. No message repeats it, because the address of a webhook is often its secret.
+     *
+     * @param what names the address in a message
+     */
+    public static URI address(String text, String what) {
+        try {
+            URI uri = new URI(text.strip());
+            boolean isHttp = "http".equalsIgnoreCase(uri.getScheme()) || "https".equalsIgnoreCase(uri.getScheme());
+            if (isHttp && uri.getPort() <= LAST_PORT && uri.getRawAuthority() != null) {
+                if (uri.getRawAuthority().contains("@")) {
+                    throw new IllegalArgumentException(what + " is malformed. Expected no user before its host");
+                }
+                return uri;
+            }
+        } catch (URISyntaxException malformed) {
+            // refused below
+        }
+        throw new IllegalArgumentException(
+                what + " is malformed. Expected http://HOST:PORT or https://HOST/PATH, without spaces");
+    }
+
+    /** Asks for a body, and reads at most its first {@link #LONGEST_BODY} bytes. The body is empty unless the status is 200. */
+    public static HttpReply get(URI uri, @Nullable String token, Duration timeout) throws IOException {
+        HttpURLConnection connection = open(uri, null, timeout);
+        if (token != null) {
+            connection.setRequestProperty("Authorization", "Bearer " + token);
+        }
+        int status = status(connection, timeout);
+        if (status != HttpURLConnection.HTTP_OK) {
+            connection.disconnect();
+            return new HttpReply(status, "", new byte[0]);
+        }
+        return new HttpReply(status, "", body(connection.getInputStream(), System.nanoTime() + timeout.toNanos()));
+    }
+
+    /**
+     * The answer to a POST.
+     *
+     * @param retryAfter the header of that name
+     */
+    public record Answer(int status, String body, @Nullable String retryAfter) {}
+
+    /**
+     * Sends JSON.
+     *
+     * @throws ConnectException if nothing was sent; its cause says why
+     */
+    public static Answer post(
+            URI uri, Map<String, String> headers, byte[] json, @Nullable HttpProxy proxy, Duration timeout)
+            throws IOException {
+        HttpURLConnection connection = open(uri, proxy, timeout);
+        try {
+            connection.setRequestMethod("POST");
+            connection.setRequestProperty("Content-Type", "application/json");
+            headers.forEach(connection::setRequestProperty);
+            connection.setDoOutput(true);
+            connection.setFixedLengthStreamingMode(json.length);
+            connect(connection);
+            try (OutputStream out = connection.getOutputStream()) {
+                out.write(json);
+            }
+            int status = status(connection, timeout);
+            String retryAfter = connection.getHeaderField("Retry-After");
+            return new Answer(status, text(connection, status, timeout), retryAfter);
+        } finally {
+            connection.disconnect();
+        }
+    }
+
+    private static void connect(HttpURLConnection connection) throws ConnectException {
+        try {
+            connection.connect();
+        } catch (IOException e) {
+            ConnectException failure = new ConnectException();
+            failure.initCause(e);
+            throw failure;
+        }
+    }
+
+    /** Empty if the body breaks off: for some receivers the status alone says that they took the alarm. */
+    private static String text(HttpURLConnection connection, int status, Duration timeout) {
+        try {
+            InputStream in = status < HttpURLConnection.HTTP_BAD_REQUEST
+                    ? connection.getInputStream()
+                    : connection.getErrorStream();
+            return in == null ? "" : new String(body(in, System.nanoTime() + timeout.toNanos()), UTF_8).strip();
+        } catch (IOException brokenOff) {
+            return "";
+        }
+    }
+
+    /** Follows no redirect, which could carry a token to another host. */
+    private static HttpURLConnection open(URI uri, @Nullable HttpProxy proxy, Duration timeout) throws IOException {
+        HttpURLConnection connection =
+                proxy == null ? (HttpURLConnection) uri.toURL().openConnection() : proxy.open(uri);
+        connection.setConnectTimeout((int) timeout.toMillis());
+        connection.setReadTimeout((int) timeout.toMillis());
+        connection.setInstanceFollowRedirects(false);
+        return connection;
+    }
+
+    /** The JDK's timeout holds for each read, so a server that trickles its answer could keep the caller for ever. */
+    private static int status(HttpURLConnection connection, Duration timeout) throws IOException {
+        connection.connect();
+        CompletableFuture<Boolean> late = new CompletableFuture<>();
+        var unused = late.completeOnTimeout(true, timeout.toMillis(), TimeUnit.MILLISECONDS)
+                .thenAccept(isLate -> {
+                    if (isLate) {
+                        connection.disconnect();
+                    }
+                });
+        try {
+            int status = connection.getResponseCode();
+            if (late.complete(false)) {
+                return status;
+            }
+        } catch (IOException | RuntimeException e) { // the JDK throws either if another thread disconnects
+            if (late.complete(false)) {
+                throw e;
+            }
+        }
+        throw timedOut();
+    }
+
+    private static byte[] body(InputStream in, long deadline) throws IOException {
+        ByteArrayOutputStream body = new ByteArrayOutputStream();
+        byte[] part = new byte[4096];
+        try (in) {
+            for (int count = in.read(part); count >= 0 && body.size() < LONGEST_BODY; count = in.read(part)) {
+                body.write(part, 0, count);
+                if (System.nanoTime() - deadline > 0) {
+                    throw timedOut();
+                }
+            }
+        }
+        return body.toByteArray();
+    }
+
+    private static IOException timedOut() {
+        return new SocketTimeoutException("its answer timed out");
+    }
+}

@@ -1,0 +1,161 @@
+package dev.lockstep.watch.internal.model;
+
+import dev.lockstep.doctor.BackupReport;
+import dev.lockstep.doctor.NotChecked;
+import dev.lockstep.topology.Promise;
+import dev.lockstep.watch.CopyState;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** All that is known at one moment, worst first. The page, the JSON and the meters are made of it; docs/json.md explains the fields. */
+public record WatchState(
+        int schemaVersion,
+        String version,
+        Instant at,
+        String health,
+        boolean examined,
+        List<DeploymentState> deployments,
+        List<CopyView> copies,
+        List<BackupView> backups,
+        List<AlarmView.Delivery> alarms,
+        List<AlarmView.Receiver> receivers) {
+
+    /** One deployment. */
+    public record DeploymentState(
+            String name,
+            String uri,
+            String kind,
+            String health,
+            @Nullable String serverVersion,
+            boolean reached,
+            boolean examined,
+            List<Issue> findings,
+            List<Accepted> accepted,
+            List<NotChecked> notChecked,
+            Map<Promise, String> unkeptPromises,
+            List<String> limits,
+            List<ShardState> shards,
+            List<SentinelState> sentinels,
+            List<Event> events,
+            Totals totals) {}
+
+    /** One shard, with its primary first. */
+    public record ShardState(
+            String name,
+            String label,
+            List<String> slots,
+            @Nullable Data data,
+            List<NodeState> nodes) {}
+
+    /** What a primary holds and does. A limit of 0 is none. */
+    public record Data(
+            @Nullable Long keys,
+            @Nullable Long usedBytes,
+            @Nullable Long maxBytes,
+            @Nullable Long writesPerSecond) {}
+
+    /** A finding that the user lives with. */
+    public record Accepted(Issue finding, @Nullable Instant until) {}
+
+    /** One data node. */
+    public record NodeState(
+            String address,
+            String state,
+            Instant since,
+            @Nullable Long lagBytes,
+            @Nullable Long lagMillis,
+            @Nullable String problem) {
+
+        public static final String PRIMARY = "primary";
+        public static final String REPLICA = "replica";
+        public static final String FULL_COPY = "full-copy";
+        public static final String LINK_DOWN = "link-down";
+        public static final String NO_ANSWER = "no-answer";
+        public static final String HIDDEN = "hidden";
+    }
+
+    /** One sentinel. */
+    public record SentinelState(
+            String address, boolean reachable, @Nullable String problem) {}
+
+    /**
+     * What happened in a deployment since this process started.
+     *
+     * @param failovers changes of a primary, planned ones too, as the client counts them
+     * @param lastOutageMillis also of an earlier run; null if there was no outage
+     */
+    public record Totals(
+            long failovers,
+            long fullCopies,
+            long dataLosses,
+            @Nullable Long lastOutageMillis) {}
+
+    /**
+     * One running copy.
+     *
+     * @param reached whether it answers; with members, whether each does so exactly once
+     * @param state its last answer, or that of its members together; null if it never gave one
+     * @param members empty for a copy of one process
+     */
+    public record CopyView(
+            String name,
+            String url,
+            String health,
+            boolean reached,
+            List<Issue> findings,
+            List<Accepted> accepted,
+            @Nullable CopyState state,
+            List<MemberView> members) {
+
+        /** Whether it has answered, or has been silent long enough for a finding. */
+        public boolean examined() {
+            return reached || !findings.isEmpty() || !accepted.isEmpty();
+        }
+
+        public CopyView with(Verdict verdict) {
+            return new CopyView(
+                    name, url, verdict.health(), reached, verdict.findings(), verdict.accepted(), state, members);
+        }
+    }
+
+    /**
+     * One member of a copy, or one of its addresses.
+     *
+     * @param member such as 0/3; null if it is not known
+     * @param url null if it is missing
+     * @param silence why its address does not answer; null if it does
+     * @param state its last answer; null if it never gave one
+     */
+    public record MemberView(
+            @Nullable String member,
+            @Nullable String url,
+            String status,
+            @Nullable String silence,
+            @Nullable CopyState state) {
+
+        public static final String ANSWERS = "answers";
+        public static final String SILENT = "silent";
+        public static final String MISSING = "missing";
+        public static final String TWICE = "twice";
+
+        /** It is no member, or one of another number of members. */
+        public static final String FOREIGN = "foreign";
+    }
+
+    /** One backup, with the facts of its last {@link BackupReport}. */
+    public record BackupView(
+            String name,
+            String folder,
+            String health,
+            boolean examined,
+            @Nullable String deployment,
+            @Nullable Instant oldest,
+            @Nullable Instant latest,
+            @Nullable Long bytes,
+            @Nullable Integer gaps,
+            BackupReport.@Nullable Upload upload,
+            List<Issue> findings,
+            List<Accepted> accepted) {}
+}

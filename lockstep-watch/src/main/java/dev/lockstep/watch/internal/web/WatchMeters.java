@@ -1,0 +1,198 @@
+package dev.lockstep.watch.internal.web;
+
+import static java.util.Map.entry;
+
+import dev.lockstep.doctor.BackupReport;
+import dev.lockstep.watch.CopyState;
+import dev.lockstep.watch.internal.model.Issue;
+import dev.lockstep.watch.internal.model.WatchState;
+import dev.lockstep.watch.internal.model.WatchState.BackupView;
+import dev.lockstep.watch.internal.model.WatchState.CopyView;
+import dev.lockstep.watch.internal.model.WatchState.DeploymentState;
+import dev.lockstep.watch.internal.model.WatchState.MemberView;
+import dev.lockstep.watch.internal.model.WatchState.NodeState;
+import dev.lockstep.watch.internal.model.WatchState.ShardState;
+import dev.lockstep.watch.internal.monitor.CopyRules;
+import io.micrometer.core.instrument.Counter;
+import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Tags;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** One state as meters. What the client or {@code sync} measures too has their name here. docs/watch.md lists them. */
+public final class WatchMeters {
+
+    private static final Map<String, String> HELP = Map.ofEntries(
+            entry("health", "The worst finding: 0 for none, 1 for a warning, 2 for an error"),
+            entry("finding", "1 for each thing that is wrong"),
+            entry("finding.accepted", "1 for each finding that the user has accepted"),
+            entry("not.checked", "How many checks could not be made"),
+            entry("data.losses", "How often a shard has lost data"),
+            entry("keys", "The keys of the shard's primary"),
+            entry("memory.used.bytes", "The memory that the shard's primary uses"),
+            entry("memory.limit.bytes", "The maxmemory of the shard's primary"),
+            entry("writes.per.second", "The changes of keys at the shard's primary"),
+            entry("failovers", "Changes of a primary"),
+            entry("full.copies", "Full copies that replicas began"),
+            entry("last.outage.seconds", "How long the last outage kept writes away"),
+            entry("primary.up", "1 if the shard has a primary that answers"),
+            entry("server.up", "1 if the data node answers"),
+            entry("server.primary", "1 if the data node answers as a primary"),
+            entry("sentinel.up", "1 if the sentinel answers"),
+            entry("replica.lag.bytes", "How much of its primary's stream the replica lacks"),
+            entry("replica.lag.seconds", "For how long, at least, the replica has lacked a write"),
+            entry("sync.up", "1 if the copy answers"),
+            entry("sync.member.up", "1 if the member of the copy answers, and only once"),
+            entry("sync.lag.bytes", "How much of the source's stream the target lacks"),
+            entry("sync.lag.seconds", "How long the oldest pending write has waited in the copy"),
+            entry("verify.different", "Keys that differed in the copy's last comparison"),
+            entry("backup.age.seconds", "The age of the backup's last sound moment"),
+            entry("backup.upload.age.seconds", "The age of the last moment that the uploaded copy can restore"),
+            entry("backup.size.bytes", "The size of the backup's files"),
+            entry("alarms.waiting", "Alarms that a receiver has not taken yet"),
+            entry("alarms.failed", "Alarms that a receiver did not take"));
+
+    private final MeterRegistry registry;
+
+    private WatchMeters(MeterRegistry registry) {
+        this.registry = registry;
+    }
+
+    public static void bind(WatchState state, long failedAlarms, MeterRegistry registry) {
+        WatchMeters meters = new WatchMeters(registry);
+        state.deployments().forEach(meters::add);
+        state.copies().forEach(meters::add);
+        state.backups().forEach(backup -> meters.add(backup, state.at()));
+        state.receivers()
+                .forEach(each -> meters.gauge("alarms.waiting", Tags.of("receiver", each.name()), each.waiting()));
+        meters.counter("alarms.failed", Tags.empty(), failedAlarms);
+    }
+
+    private void add(DeploymentState deployment) {
+        Tags tags = Tags.of("name", deployment.name());
+        add(tags, deployment.findings(), deployment.accepted(), deployment.examined());
+        gauge("not.checked", tags, deployment.notChecked().size());
+        counter("data.losses", tags, deployment.totals().dataLosses());
+        counter("failovers", tags, deployment.totals().failovers());
+        counter("full.copies", tags, deployment.totals().fullCopies());
+        seconds("last.outage.seconds", tags, deployment.totals().lastOutageMillis());
+        for (ShardState shard : deployment.shards()) {
+            Tags ofShard = tags.and("shard", shard.name());
+            flag(
+                    "primary.up",
+                    ofShard,
+                    shard.nodes().stream().anyMatch(node -> node.state().equals(NodeState.PRIMARY)));
+            add(ofShard.and("label", shard.label()), shard.data());
+            for (NodeState node : shard.nodes()) {
+                Tags ofNode = ofShard.and("server", node.address());
+                if (!node.state().equals(NodeState.HIDDEN)) {
+                    flag("server.up", ofNode, !node.state().equals(NodeState.NO_ANSWER));
+                }
+                flag("server.primary", ofNode, node.state().equals(NodeState.PRIMARY));
+                gauge("replica.lag.bytes", ofNode, node.lagBytes());
+                seconds("replica.lag.seconds", ofNode, node.lagMillis());
+            }
+        }
+        deployment
+                .sentinels()
+                .forEach(sentinel -> flag("sentinel.up", tags.and("server", sentinel.address()), sentinel.reachable()));
+    }
+
+    private void add(CopyView copy) {
+        Tags tags = Tags.of("name", copy.name());
+        add(tags, copy.findings(), copy.accepted(), copy.examined());
+        flag("sync.up", tags, copy.reached());
+        Set<String> listed = new HashSet<>();
+        for (MemberView each : copy.members()) {
+            String member = each.member();
+            if (member != null && !each.status().equals(MemberView.FOREIGN) && listed.add(member)) {
+                flag(
+                        "sync.member.up",
+                        tags.and("member", member.substring(0, member.indexOf('/'))),
+                        each.status().equals(MemberView.ANSWERS));
+            }
+        }
+        CopyState state = copy.state();
+        if (state != null && copy.reached()) {
+            gauge("sync.lag.bytes", tags, state.lagBytes());
+            seconds("sync.lag.seconds", tags, state.lagMillis());
+            CopyState.Comparison last = state.comparison();
+            if (last != null && !CopyRules.failed(last)) {
+                gauge("verify.different", tags, last.different());
+            }
+        }
+    }
+
+    private void add(BackupView backup, Instant now) {
+        Tags tags = Tags.of("name", backup.name());
+        add(tags, backup.findings(), backup.accepted(), backup.examined());
+        gauge("backup.size.bytes", tags, backup.bytes());
+        BackupReport.Upload upload = backup.upload();
+        if (upload != null) {
+            Instant reaches = Objects.requireNonNullElse(upload.reaches(), upload.since());
+            seconds(
+                    "backup.upload.age.seconds",
+                    tags,
+                    Math.max(0, Duration.between(reaches, now).toMillis()));
+        }
+        if (backup.latest() != null) {
+            seconds(
+                    "backup.age.seconds",
+                    tags,
+                    Math.max(0, Duration.between(backup.latest(), now).toMillis()));
+        }
+    }
+
+    private void add(Tags tags, WatchState.@Nullable Data data) {
+        if (data != null) {
+            gauge("keys", tags, data.keys());
+            gauge("memory.used.bytes", tags, data.usedBytes());
+            gauge("memory.limit.bytes", tags, Objects.equals(data.maxBytes(), 0L) ? null : data.maxBytes());
+            gauge("writes.per.second", tags, data.writesPerSecond());
+        }
+    }
+
+    private void add(Tags tags, List<Issue> issues, List<WatchState.Accepted> accepted, boolean examined) {
+        int worst = Issue.worst(issues);
+        gauge("health", tags, examined || worst > 0 ? (Integer) worst : null);
+        issues.forEach(issue -> flag("finding", of(tags, issue), true));
+        accepted.forEach(each -> flag("finding.accepted", of(tags, each.finding()), true));
+    }
+
+    private static Tags of(Tags tags, Issue issue) {
+        return tags.and("code", issue.code(), "severity", issue.severity(), "where", issue.where());
+    }
+
+    private void counter(String name, Tags tags, long count) {
+        Counter.builder("lockstep." + name)
+                .description(HELP.get(name))
+                .tags(tags)
+                .register(registry)
+                .increment((double) count);
+    }
+
+    private void flag(String name, Tags tags, boolean value) {
+        gauge(name, tags, value ? 1 : 0);
+    }
+
+    private void seconds(String name, Tags tags, @Nullable Long millis) {
+        gauge(name, tags, millis == null ? null : (Double) (millis / 1e3));
+    }
+
+    /** An unknown value has no meter. */
+    private void gauge(String name, Tags tags, @Nullable Number value) {
+        if (value != null) {
+            Gauge.builder("lockstep." + name, () -> value)
+                    .description(HELP.get(name))
+                    .tags(tags)
+                    .register(registry);
+        }
+    }
+}

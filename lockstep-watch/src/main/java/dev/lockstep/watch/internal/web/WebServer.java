@@ -1,0 +1,146 @@
+package dev.lockstep.watch.internal.web;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.sun.net.httpserver.Headers;
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpServer;
+import dev.lockstep.watch.internal.io.HttpReply;
+import dev.lockstep.watch.internal.io.Threads;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.net.URLDecoder;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** An HTTP server that only answers questions. It is the JDK's own, since a handful of paths need no framework. */
+public final class WebServer implements AutoCloseable {
+
+    /** Answers the requests for one path. */
+    @FunctionalInterface
+    public interface Route {
+        HttpReply answer(Map<String, String> query);
+    }
+
+    private static final Logger LOG = LoggerFactory.getLogger(WebServer.class);
+
+    /** A probe of Kubernetes or of a load balancer has no token, so the answers to these paths must tell nothing else. */
+    private static final Set<String> PROBES = Set.of("/healthz", "/readyz");
+
+    private static final int MOST_REQUESTS = 100;
+
+    static {
+        // The JDK's server has no other way to set these. Without them, a client that stalls would keep its thread for
+        // ever.
+        System.getProperties().putIfAbsent("sun.net.httpserver.maxReqTime", "10");
+        System.getProperties().putIfAbsent("sun.net.httpserver.maxRspTime", "60");
+        System.getProperties().putIfAbsent("sun.net.httpserver.nodelay", "true");
+    }
+
+    private final AccessPolicy access;
+    private final Map<String, Route> routes;
+    private final HttpServer server;
+    private final ExecutorService threads;
+
+    /** Starts to listen, or throws an {@link UncheckedIOException} that says why it cannot. */
+    public WebServer(AccessPolicy access, Map<String, Route> routes) {
+        this.access = access;
+        this.routes = Map.copyOf(routes);
+        InetSocketAddress address = access.address();
+        try {
+            server = HttpServer.create(address, 0);
+        } catch (IOException e) {
+            throw new UncheckedIOException(
+                    "Cannot listen on " + address.getHostString() + ":" + address.getPort() + " (" + e.getMessage()
+                            + "). Choose another address with --listen",
+                    e);
+        }
+        threads = new ThreadPoolExecutor(
+                0, MOST_REQUESTS, 1, TimeUnit.MINUTES, new SynchronousQueue<>(), Threads.named("lockstep-http"));
+        server.setExecutor(threads);
+        server.createContext("/", this::handle);
+        server.start();
+    }
+
+    /** The address at which this machine reaches the server. */
+    public URI uri() {
+        InetSocketAddress asked = access.address();
+        String host = asked.getAddress().isAnyLocalAddress() ? "127.0.0.1" : asked.getHostString();
+        return URI.create("http://" + (host.contains(":") ? "[" + host + "]" : host) + ":"
+                + server.getAddress().getPort() + "/");
+    }
+
+    private void handle(HttpExchange exchange) throws IOException {
+        try (exchange) {
+            HttpReply reply = answer(exchange);
+            Headers headers = exchange.getResponseHeaders();
+            headers.set("Content-Type", reply.type());
+            headers.set("Cache-Control", "no-store");
+            headers.set("X-Content-Type-Options", "nosniff");
+            headers.set("Content-Security-Policy", Page.POLICY);
+            if (exchange.getRequestMethod().equals("HEAD")) {
+                exchange.sendResponseHeaders(reply.status(), -1);
+            } else {
+                exchange.sendResponseHeaders(reply.status(), reply.body().length);
+                exchange.getResponseBody().write(reply.body());
+            }
+        }
+    }
+
+    private HttpReply answer(HttpExchange exchange) {
+        String path = exchange.getRequestURI().getPath();
+        Headers request = exchange.getRequestHeaders();
+        if (!Set.of("GET", "HEAD").contains(exchange.getRequestMethod())) {
+            exchange.getResponseHeaders().set("Allow", "GET, HEAD");
+            return HttpReply.text(405, "This server changes nothing. Use GET.");
+        }
+        if (!PROBES.contains(path) && !access.admitsHost(request.getFirst("Host"))) {
+            return HttpReply.text(403, "Ask for localhost or 127.0.0.1. To use another name, start with --token-file.");
+        }
+        if (!PROBES.contains(path) && !access.admits(request.getFirst("Authorization"))) {
+            // An open page whose token has changed says so itself. The browser's dialog would come and go with each
+            // request.
+            if (!request.containsKey("X-Requested-With") || !request.containsKey("Authorization")) {
+                exchange.getResponseHeaders().set("WWW-Authenticate", "Basic realm=\"Lockstep\"");
+            }
+            return HttpReply.text(
+                    401, "Give the token: as the password of any user, or as 'Authorization: Bearer TOKEN'.");
+        }
+        Route route = routes.get(path);
+        if (route == null) {
+            return HttpReply.text(404, "No such path. There are: " + String.join(" ", new TreeSet<>(routes.keySet())));
+        }
+        try {
+            return route.answer(parameters(exchange.getRequestURI().getRawQuery()));
+        } catch (RuntimeException e) {
+            LOG.warn("The answer to {} failed", path, e);
+            return HttpReply.text(500, "The answer failed. The log of this server says why.");
+        }
+    }
+
+    private static Map<String, String> parameters(@Nullable String query) {
+        Map<String, String> parameters = new HashMap<>();
+        for (String pair : query == null ? new String[0] : query.split("&", -1)) {
+            String[] parts = pair.split("=", 2);
+            parameters.put(parts[0], parts.length == 2 ? URLDecoder.decode(parts[1], UTF_8) : "");
+        }
+        return parameters;
+    }
+
+    @Override
+    public void close() {
+        server.stop(0);
+        threads.shutdownNow();
+    }
+}
