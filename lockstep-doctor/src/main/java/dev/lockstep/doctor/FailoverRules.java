@@ -49,7 +49,8 @@ final class FailoverRules {
                             "replica " + second.where() + " says that it is a primary",
                             "Applications may write to either one. The one that is made a replica loses all that only it has",
                             primary == null || !rivals.contains(primary) || facts.isCluster()
-                                    ? "If it lasts, see which of them has the data before you make the other one its replica"
+                                    ? Cure.of(
+                                            "If it lasts, see which of them has the data before you make the other one its replica")
                                     : new RivalPrimaries(facts, rivals).cure()));
         }
     }
@@ -82,8 +83,7 @@ final class FailoverRules {
                                             "To replace its copy of " + info.primary()
                                                     + ", which then has one replica fewer",
                                             Promotion.addressed(facts, Promotion.follow(replica, primary.address())))
-                                    .then(Promotion.KEEP_ROLES)
-                                    .toString());
+                                    .then(Promotion.KEEP_ROLES));
                 }
             }
         }
@@ -143,7 +143,7 @@ final class FailoverRules {
         String why = "Its offset does not show that. Reads from it miss those keys, and they are lost if it takes over";
         for (Server server : possibleReplicas(facts).toList()) {
             if (server.settings().is("replica-ignore-maxmemory", "no")) {
-                String cure = server.set("replica-ignore-maxmemory", "yes");
+                Cure cure = server.set("replica-ignore-maxmemory", "yes");
                 if (server.settings().is("maxmemory", "0")) {
                     notes.note(
                             server.where(),

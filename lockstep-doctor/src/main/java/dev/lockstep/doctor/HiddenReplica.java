@@ -5,7 +5,6 @@ import dev.lockstep.topology.Node;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.ReplicationInfo.AttachedReplica;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.internal.ProblemText;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -47,7 +46,7 @@ public record HiddenReplica(
         return !node.reachable()
                 && node.info() == null
                 && node.runId() == null
-                && ProblemText.isOutOfReach(node.problem());
+                && node.cause().isOutOfReach();
     }
 
     /** Why it does not answer, for people. Unlike {@link Node#problem}, this advises no setting of a server. */

@@ -88,9 +88,9 @@ final class LossRules {
                                     "REPLICAOF "
                                             + RedisCli.quoted(primary.address().host()) + " "
                                             + primary.address().port());
-            String cure = Cure.ofChoice(
+            Cure cure = Cure.ofChoice(
                     "Start a server with the same settings, and put its address in here. It loses what keys it has",
-                    Promotion.addressed(facts, line));
+                    Promotion.addressed(facts, Cure.of(line)));
             notes.add(alone ? Severity.NOTE : Severity.WARN, primary.where(), seen, matters, cure);
         }
     }
@@ -149,10 +149,10 @@ final class LossRules {
                             + ": save is empty, and appendonly is no";
                     String matters = "If it is restarted before a replica has taken over, it comes back empty, and its"
                             + " replicas empty themselves after it";
-                    String cure =
-                            "Start each server through guard.sh (docs/guard.md). No server shows that it is guarded, so then accept this finding with --accept empty-restart.\n"
-                                    + "Or turn persistence on, which needs room on the disks, and a fork of each server.\n"
-                                    + facts.targets(primary).set(TargetSettings.APPENDS);
+                    Cure cure = Cure.of(
+                                    "Start each server through guard.sh (docs/guard.md). No server shows that it is guarded, so then accept this finding with --accept empty-restart.\n"
+                                            + "Or turn persistence on, which needs room on the disks, and a fork of each server.")
+                            .then(facts.targets(primary).set(TargetSettings.APPENDS));
                     notes.add(restarted ? Severity.ERROR : Severity.WARN, primary.where(), seen, matters, cure);
                 });
     }
@@ -191,8 +191,8 @@ final class LossRules {
     }
 
     /** A backlog counts towards maxmemory, so a larger one alone could make the server evict keys or refuse writes. */
-    private static String moreBacklog(Server primary, long present, long wanted) {
-        String larger = primary.set("repl-backlog-size", Server.megabytes(wanted));
+    private static Cure moreBacklog(Server primary, long present, long wanted) {
+        Cure larger = primary.set("repl-backlog-size", Server.megabytes(wanted));
         long limit = TargetSettings.limit(primary);
         String cost = limit == Long.MAX_VALUE
                 ? "If its machine has " + Server.bytes(wanted) + " of memory to spare"

@@ -1,8 +1,8 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
-import dev.lockstep.topology.internal.ProblemText;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
@@ -15,7 +15,11 @@ final class OutageCures {
 
     /** The cure for a server that runs and says why it does not serve; empty for any other. */
     static Optional<String> whileItRuns(Server server) {
-        String kill = ProblemText.killCommand(server.node().problem());
+        String kill = switch (server.node().cause()) {
+            case BUSY_SCRIPT -> "SCRIPT KILL";
+            case BUSY_FUNCTION -> "FUNCTION KILL";
+            default -> null;
+        };
         if (kill != null) {
             return Optional.of(new Cure()
                     .then("This ends the script, unless it has written something:")
@@ -26,7 +30,7 @@ final class OutageCures {
                             server.line("SHUTDOWN NOSAVE"))
                     .toString());
         }
-        return ProblemText.isFull(server.node().problem())
+        return server.node().cause() == ProblemCause.MAX_CLIENTS
                 ? Optional.of(withoutFreeConnection(server))
                 : Optional.empty();
     }
@@ -44,14 +48,14 @@ final class OutageCures {
     }
 
     /** The ways back to a primary for a shard whose primary does not serve; empty if none is known. */
-    static Optional<String> ofPrimary(ObservedFacts facts, ShardServers shard) {
+    static Optional<Cure> ofPrimary(ObservedFacts facts, ShardServers shard) {
         Server primary = shard.primary();
         if (primary == null || primary.node().reachable()) {
             return Optional.empty();
         }
-        return whileItRuns(primary).or(() -> {
+        return whileItRuns(primary).map(Cure::of).or(() -> {
             // A server that refuses this user's login, or its address, may well serve others.
-            boolean dead = ProblemText.mayBeDead(primary.node().problem());
+            boolean dead = primary.node().cause().mayBeDead();
             List<Server> replicas = shard.replicas().stream()
                     .filter(replica -> replica.node().reachable() && replica.keys() >= 0)
                     .toList();
@@ -69,7 +73,7 @@ final class OutageCures {
         return info == null ? -1 : info.position().offset();
     }
 
-    private static String restartOrPromote(ObservedFacts facts, Server primary, Server best, List<Server> replicas) {
+    private static Cure restartOrPromote(ObservedFacts facts, Server primary, Server best, List<Server> replicas) {
         ReplicationInfo info = best.node().info();
         String missed = info == null || info.linkDownSeconds() < 0
                 ? "what it has not replicated"
@@ -88,9 +92,8 @@ final class OutageCures {
                                         ? "have the sentinel choose a replica"
                                         : "promote " + best.where() + ", which has come furthest")
                                 + ". That loses " + (alone.isPresent() ? "what that one has not replicated" : missed),
-                        alone.map(sentinel -> failOver(facts, sentinel))
-                                .orElseGet(() -> promote(facts, best, replicas)))
-                .toString();
+                        alone.map(sentinel -> Cure.of(failOver(facts, sentinel)))
+                                .orElseGet(() -> promote(facts, best, replicas)));
     }
 
     /**
@@ -108,7 +111,7 @@ final class OutageCures {
                         + sentinel.insist(SentinelRules.DOWN_AFTER, usual);
     }
 
-    private static String promote(ObservedFacts facts, Server best, List<Server> replicas) {
+    private static Cure promote(ObservedFacts facts, Server best, List<Server> replicas) {
         if (facts.isCluster()) {
             List<ShardServers> voters = facts.shards().stream()
                     .filter(shard -> !shard.shard().slots().isEmpty())
@@ -117,7 +120,7 @@ final class OutageCures {
                     .map(ShardServers::primary)
                     .filter(primary -> primary != null && primary.node().reachable())
                     .count();
-            return best.line("CLUSTER FAILOVER " + (answering * 2 > voters.size() ? "FORCE" : "TAKEOVER"));
+            return Cure.of(best.line("CLUSTER FAILOVER " + (answering * 2 > voters.size() ? "FORCE" : "TAKEOVER")));
         }
         Cure lines = new Cure()
                 .then(best.keeping(best.line("REPLICAOF NO ONE")))
@@ -125,6 +128,6 @@ final class OutageCures {
         replicas.stream()
                 .filter(other -> !other.equals(best))
                 .forEach(other -> lines.then(Promotion.follow(other, best.address())));
-        return Promotion.addressed(facts, lines.then(Promotion.KEEP_ROLES).toString());
+        return Promotion.addressed(facts, lines.then(Promotion.KEEP_ROLES));
     }
 }

@@ -15,7 +15,7 @@ final class Promotion {
     private Promotion() {}
 
     /** Makes choices of commands that give servers an address, if the URI translates addresses: servers may not reach it. */
-    static String addressed(ObservedFacts facts, String lines) {
+    static Cure addressed(ObservedFacts facts, Cure lines) {
         return !facts.isTranslated()
                 ? lines
                 : Cure.ofChoice(
@@ -24,7 +24,7 @@ final class Promotion {
     }
 
     /** Has a server follow another one, which replaces its data. */
-    static String follow(Server follower, NodeAddress primary) {
+    static Cure follow(Server follower, NodeAddress primary) {
         return follower.keeping(follower.line("REPLICAOF " + RedisCli.quoted(primary.host()) + " " + primary.port()));
     }
 

@@ -13,9 +13,10 @@ import java.util.stream.Collectors;
 record RivalPrimaries(ObservedFacts facts, List<Server> all) {
 
     /** The cure that leaves one of them as the primary. */
-    String cure() {
+    Cure cure() {
         if (all.stream().anyMatch(server -> server.keys() < 0)) {
-            return "Which of them has the data is not known while one is loading, or does not answer INFO. Ask again later";
+            return Cure.of(
+                    "Which of them has the data is not known while one is loading, or does not answer INFO. Ask again later");
         }
         for (Server winner : all) {
             if (all.stream().allMatch(other -> other.equals(winner) || hasNothingBeyond(other, winner))) {
@@ -23,8 +24,7 @@ record RivalPrimaries(ObservedFacts facts, List<Server> all) {
                         .then("Server " + winner.where() + " has " + keys(winner)
                                 + ", and the others have nothing that it lacks")
                         .choice("To make it the only primary", makePrimary(winner))
-                        .then(Promotion.KEEP_ROLES)
-                        .toString();
+                        .then(Promotion.KEEP_ROLES);
             }
         }
         return choices();
@@ -48,7 +48,7 @@ record RivalPrimaries(ObservedFacts facts, List<Server> all) {
         return replaced || promoted;
     }
 
-    private String choices() {
+    private Cure choices() {
         Cure cure = new Cure()
                 .then(
                         "You must decide: more than one may have data of its own, and a server that becomes a replica loses all of its"
@@ -67,16 +67,16 @@ record RivalPrimaries(ObservedFacts facts, List<Server> all) {
             cure.choice(
                     "To keep " + winner.where() + " with " + keys(winner) + ", and lose " + lost, makePrimary(winner));
         }
-        return cure.then(Promotion.KEEP_ROLES).toString();
+        return cure.then(Promotion.KEEP_ROLES);
     }
 
     /** The sentinels first: they would turn the winner into a replica of the server that they name. */
-    private String makePrimary(Server winner) {
+    private Cure makePrimary(Server winner) {
         Cure lines = new Cure().then(Promotion.announce(facts, winner.address()));
         all.stream()
                 .filter(other -> !other.equals(winner))
                 .forEach(other -> lines.then(Promotion.follow(other, winner.address())));
-        return Promotion.addressed(facts, lines.toString());
+        return Promotion.addressed(facts, lines);
     }
 
     private static String keys(Server server) {

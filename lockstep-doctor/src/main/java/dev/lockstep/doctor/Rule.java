@@ -117,17 +117,32 @@ record Rule(String code, boolean passing, boolean settles, Set<Question> needs, 
             add(Severity.NOTE, where, seen, matters, cure);
         }
 
+        void note(Place where, String seen, String matters, Cure cure) {
+            note(where, seen, matters, cure.toString());
+        }
+
         void warn(Place where, String seen, String matters, String cure) {
             add(Severity.WARN, where, seen, matters, cure);
+        }
+
+        void warn(Place where, String seen, String matters, Cure cure) {
+            warn(where, seen, matters, cure.toString());
         }
 
         void error(Place where, String seen, String matters, String cure) {
             add(Severity.ERROR, where, seen, matters, cure);
         }
 
+        void error(Place where, String seen, String matters, Cure cure) {
+            error(where, seen, matters, cure.toString());
+        }
+
         void add(Severity severity, Place where, String seen, String matters, String cure) {
-            findings.add(new Finding(
-                    code, severity, where.name(), where.shard(), where.server(), seen, matters, Keeping.last(cure)));
+            findings.add(new Finding(code, severity, where.name(), where.shard(), where.server(), seen, matters, cure));
+        }
+
+        void add(Severity severity, Place where, String seen, String matters, Cure cure) {
+            add(severity, where, seen, matters, cure.toString());
         }
     }
 }

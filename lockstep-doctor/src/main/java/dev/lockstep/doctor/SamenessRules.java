@@ -46,7 +46,7 @@ final class SamenessRules {
     private static void passwords(ObservedFacts facts, Notes notes) {
         for (ShardServers shard : facts.shards()) {
             Trials.Logins logins = facts.tried().logins().getOrDefault(shard.name(), Trials.Logins.FINE);
-            String cure = letIn(shard, logins.fixes());
+            Cure cure = letIn(shard, logins.fixes());
             shard.all()
                     .filter(next -> logins.refusals().containsKey(next.address()))
                     .forEach(next -> notes.error(
@@ -58,7 +58,7 @@ final class SamenessRules {
         }
     }
 
-    private static String letIn(ShardServers shard, List<Fix> fixes) {
+    private static Cure letIn(ShardServers shard, List<Fix> fixes) {
         List<String> withQuotes = shard.all()
                 .limit(1)
                 .flatMap(primary -> primary.equipment().usersWithQuotes().stream())
@@ -74,7 +74,7 @@ final class SamenessRules {
                             switch (fix.kind()) {
                                 case USERS -> server.keepingUsers(fix.line(), withQuotes);
                                 case SETTING -> server.keeping(fix.line());
-                                case BY_HAND -> fix.line();
+                                case BY_HAND -> Cure.of(fix.line());
                             }));
         }
         // Being shut out may be all that has saved a replica from a primary that came back without its data.
@@ -88,9 +88,8 @@ final class SamenessRules {
                                 "You must decide: " + holder.where() + " may have data that its primary lacks ("
                                         + holder.keys() + " keys against " + ofPrimary
                                         + "). To let it in, which replaces them by the primary's",
-                                cure.toString()))
-                .orElse(cure)
-                .toString();
+                                cure))
+                .orElse(cure);
     }
 
     private static boolean mayHaveMore(Server replica, @Nullable Server primary) {
@@ -180,7 +179,7 @@ final class SamenessRules {
         });
     }
 
-    private static String copyUsers(List<String> users, Server primary, Server replica) {
+    private static Cure copyUsers(List<String> users, Server primary, Server replica) {
         Cure cure = new Cure()
                 .then("This adds the primary's passwords, and replaces the user's permissions with those at"
                         + " the primary:");
@@ -189,7 +188,7 @@ final class SamenessRules {
                 primary.equipment().usersWithQuotes().stream()
                         .filter(user::equals)
                         .toList())));
-        return cure.toString();
+        return cure;
     }
 
     private static void modules(ObservedFacts facts, Notes notes) {
@@ -267,7 +266,7 @@ final class SamenessRules {
                         .distinct()
                         .sorted()
                         .toList();
-                String lines = name.equals(AT_START) ? atStart(shard, targets) : targets.set(name);
+                Cure lines = name.equals(AT_START) ? Cure.of(atStart(shard, targets)) : targets.set(name);
                 if (values.size() > 1 && !lines.isEmpty()) {
                     differing.add(name + " (" + String.join(" and ", values) + ")");
                     cure.then(lines);
@@ -278,7 +277,7 @@ final class SamenessRules {
                         shard.where(),
                         "the servers of " + shard.where() + " differ in " + String.join(", ", differing),
                         "After a failover the application meets other rules than before",
-                        cure.toString());
+                        cure);
             }
         }
     }

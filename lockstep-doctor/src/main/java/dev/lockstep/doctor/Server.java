@@ -149,17 +149,18 @@ record Server(
     }
 
     /** A line for a shell that changes a setting of this server, and the step that keeps the change over a restart. */
-    String set(String name, String value) {
+    Cure set(String name, String value) {
         String command = "CONFIG SET " + name + " " + RedisCli.quoted(value);
         // With -e a refusal ends the line, which would else wait in vain.
         return name.equals(TargetSettings.APPENDS)
-                ? line("-e " + command) + " && " + Keeping.untilAppended(this) + "\n" + Keeping.step(this, true)
+                ? Cure.of(line("-e " + command) + " && " + Keeping.untilAppended(this))
+                        .persist(Keeping.step(this, true))
                 : keeping(line(command));
     }
 
     /** A line that changes this server, and the step that keeps the change over a restart. */
-    String keeping(String change) {
-        return change + "\n" + Keeping.step(this, false);
+    Cure keeping(String change) {
+        return Cure.of(change).persist(Keeping.step(this, false));
     }
 
     boolean writesUsersToItsFile() {
@@ -171,13 +172,13 @@ record Server(
      *
      * @param withQuotes those of the new users that have a quote in their name or rules
      */
-    String keepingUsers(String change, List<String> withQuotes) {
+    Cure keepingUsers(String change, List<String> withQuotes) {
         if (!withQuotes.isEmpty() && writesUsersToItsFile()) {
-            return "Give " + where() + " an aclfile and ask again, or take the quotes out of these users: "
+            return Cure.of("Give " + where() + " an aclfile and ask again, or take the quotes out of these users: "
                     + Cure.words(String.join(", ", withQuotes))
-                    + ". With them it would not start after any CONFIG REWRITE, which sentinels send too";
+                    + ". With them it would not start after any CONFIG REWRITE, which sentinels send too");
         }
-        return settings.text("aclfile").isEmpty() ? keeping(change) : change + " && " + line("ACL SAVE");
+        return settings.text("aclfile").isEmpty() ? keeping(change) : Cure.of(change + " && " + line("ACL SAVE"));
     }
 
     /** A size as settings take it, rounded up. */

@@ -1,6 +1,7 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.internal.ProblemText;
 import java.util.List;
@@ -29,8 +30,7 @@ final class Service {
         String noFence = facts.topology().unkeptPromises().get(Promise.NO_LATE_WRITE);
         return facts.withoutConfig()
                 || !facts.tried().spread().isEmpty()
-                || facts.servers()
-                        .anyMatch(server -> ProblemText.isForeign(server.node().problem()))
+                || facts.servers().anyMatch(server -> server.node().cause() == ProblemCause.FOREIGN_SERVER)
                 || facts.topology().unkeptPromises().containsKey(Promise.LOSSES_REPORTED)
                 || (noFence != null && !ProblemText.isMissingPermission(noFence));
     }

@@ -7,13 +7,13 @@ import static dev.lockstep.doctor.Question.SETTINGS;
 import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.doctor.internal.NoPrimary;
 import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.Keyspace;
 import dev.lockstep.topology.internal.ProblemText;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -41,14 +41,14 @@ final class ServingRules {
     private static void noPrimary(ObservedFacts facts, Notes notes) {
 
         if (!facts.problem().isEmpty()) {
-            String cures = facts.shards().stream()
+            Cure cures = facts.shards().stream()
                     .flatMap(shard -> OutageCures.ofPrimary(facts, shard).stream())
-                    .collect(Collectors.joining("\n"));
+                    .collect(Cure.joining());
             notes.error(
                     Place.DEPLOYMENT,
                     facts.problem(),
                     NoPrimary.MATTERS,
-                    cures.isEmpty() ? "Fix what is named here; other findings may say why" : cures);
+                    cures.isEmpty() ? Cure.of("Fix what is named here; other findings may say why") : cures);
             return;
         }
         Landings.Unserved unserved = facts.tried().unserved();
@@ -85,9 +85,9 @@ final class ServingRules {
                     loading.map(server -> server.where() + " is loading its data, so no primary serves" + whose)
                             .orElse(NoPrimary.seen(whose, primary == null ? null : primary.node())),
                     empty ? "No key is concerned" : NoPrimary.MATTERS,
-                    loading.map(server -> WriteCheck.AWAIT_LOADING)
+                    loading.map(server -> Cure.of(WriteCheck.AWAIT_LOADING))
                             .or(() -> OutageCures.ofPrimary(facts, shard))
-                            .orElse(NoPrimary.CURE));
+                            .orElse(Cure.of(NoPrimary.CURE)));
         }
     }
 
@@ -182,8 +182,7 @@ final class ServingRules {
                         "It can evict none of them: once its memory is full, it refuses writes (OOM)",
                         new Cure()
                                 .then("Give keys a time to live")
-                                .choice(WriteCheck.EVICT, primary.set("maxmemory-policy", "allkeys-lru"))
-                                .toString()));
+                                .choice(WriteCheck.EVICT, primary.set("maxmemory-policy", "allkeys-lru"))));
     }
 
     private static void clientsFull(ObservedFacts facts, Notes notes) {
@@ -206,7 +205,7 @@ final class ServingRules {
     private static void lastConnectionTaken(ObservedFacts facts, Notes notes) {
         facts.servers()
                 .filter(server -> server.node().reachable()
-                        && server.answers().refused().values().stream().anyMatch(ProblemText::isFull))
+                        && server.answers().refused().values().stream().anyMatch(ErrorReplies::isMaxClients))
                 .forEach(server -> notes.error(
                         server.where(),
                         server.where() + " refuses further connections: max number of clients reached",

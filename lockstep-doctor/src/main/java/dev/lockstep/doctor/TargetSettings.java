@@ -1,7 +1,6 @@
 package dev.lockstep.doctor;
 
 import java.util.Map;
-import java.util.stream.Collectors;
 
 /** The values that the servers of one shard should have. All rules take them from here, so that no cure undoes another one. */
 record TargetSettings(ShardServers shard) {
@@ -44,12 +43,12 @@ record TargetSettings(ShardServers shard) {
     }
 
     /** The lines for the servers that have another value; empty if none has. */
-    String set(String name) {
-        String lines = shard.all()
+    Cure set(String name) {
+        Cure lines = shard.all()
                 .filter(server -> server.settings().values().containsKey(name)
                         && !server.settings().is(name, of(name, server)))
                 .map(server -> server.set(name, of(name, server)))
-                .collect(Collectors.joining("\n"));
+                .collect(Cure.joining());
         String cost = CHOICES.get(name);
         return cost == null ? lines : Cure.ofChoice(cost, lines);
     }
@@ -69,7 +68,7 @@ record TargetSettings(ShardServers shard) {
     }
 
     /** A choice, since a machine may lack the memory for a higher limit, and the data may not fit into a lower one. */
-    String sameMemory() {
+    Cure sameMemory() {
         long wanted = memory();
         boolean none = wanted == Long.MAX_VALUE;
         return Cure.ofChoice(
@@ -82,6 +81,6 @@ record TargetSettings(ShardServers shard) {
                                 || server.settings().values().containsKey("maxmemory"))
                         .filter(server -> limit(server) != wanted)
                         .map(server -> server.set("maxmemory", none ? "0" : Long.toString(wanted)))
-                        .collect(Collectors.joining("\n")));
+                        .collect(Cure.joining()));
     }
 }

@@ -25,7 +25,7 @@ record WriteCheck(Server server, TargetSettings targets) {
      *
      * @param error begins with the first word of the error that callers get
      */
-    record Refusal(String error, String cure) {}
+    record Refusal(String error, Cure cure) {}
 
     /** The settings without which an INFO does not say whether writes are taken; none if all is well. */
     static List<String> undecided(Fields info) {
@@ -46,7 +46,7 @@ record WriteCheck(Server server, TargetSettings targets) {
         long good = info.number(GOOD_REPLICAS, Long.MAX_VALUE);
         long needed = server.settings().number(NEEDED_REPLICAS, 1);
         if (good < needed) {
-            String fewer = targets.set(NEEDED_REPLICAS); // empty if the settings are unknown
+            Cure fewer = targets.set(NEEDED_REPLICAS); // empty if the settings are unknown
             refusals.add(new Refusal(
                     "NOREPLICAS: " + good + " replicas are in step, and " + NEEDED_REPLICAS + " is " + needed,
                     new Cure()
@@ -54,8 +54,7 @@ record WriteCheck(Server server, TargetSettings targets) {
                             .then(fewer)
                             .choice(
                                     TargetSettings.OTHER_NEED,
-                                    fewer.isEmpty() ? server.set(NEEDED_REPLICAS, Long.toString(good)) : "")
-                            .toString()));
+                                    fewer.isEmpty() ? server.set(NEEDED_REPLICAS, Long.toString(good)) : new Cure())));
         }
         if (evictsNothing() && used() > most()) {
             refusals.add(new Refusal(
@@ -70,15 +69,14 @@ record WriteCheck(Server server, TargetSettings targets) {
                             .then(saveAgain())
                             .choice(
                                     "Or let it accept writes that a restart will lose",
-                                    server.line("CONFIG SET " + STOPS_WITHOUT_SAVES + " no"))
-                            .toString()));
+                                    server.line("CONFIG SET " + STOPS_WITHOUT_SAVES + " no"))));
         }
         if (stopsWithoutAppending()) {
-            refusals.add(
-                    new Refusal("MISCONF: it cannot write its append-only file (" + APPENDED + ":err)", saveAgain()));
+            refusals.add(new Refusal(
+                    "MISCONF: it cannot write its append-only file (" + APPENDED + ":err)", Cure.of(saveAgain())));
         }
         if (info.is("loading", "1")) {
-            refusals.add(new Refusal("LOADING: it is reading its data from disk", AWAIT_LOADING));
+            refusals.add(new Refusal("LOADING: it is reading its data from disk", Cure.of(AWAIT_LOADING)));
         }
         return refusals;
     }
@@ -143,10 +141,7 @@ record WriteCheck(Server server, TargetSettings targets) {
         return Keyspace.of(server.info().values()).stream().anyMatch(database -> database.expires() > 0);
     }
 
-    String moreMemory() {
-        return new Cure()
-                .then(targets.sameMemory())
-                .choice(EVICT, server.set("maxmemory-policy", "allkeys-lru"))
-                .toString();
+    Cure moreMemory() {
+        return new Cure().then(targets.sameMemory()).choice(EVICT, server.set("maxmemory-policy", "allkeys-lru"));
     }
 }

@@ -5,6 +5,7 @@ import dev.lockstep.topology.Electorate;
 import dev.lockstep.topology.Equipment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.SentinelView;
@@ -123,7 +124,15 @@ final class Given {
 
     /** A server that does not answer. */
     private Server silent(int last, String why) {
-        Node node = new Node(new NodeAddress("10.0.0." + last, 6379), null, null, false, why, null, true);
+        Node node = new Node(
+                new NodeAddress("10.0.0." + last, 6379),
+                null,
+                null,
+                false,
+                why,
+                null,
+                true,
+                ProblemCause.CONNECTION_REFUSED);
         Answers nothing = Answers.nothing(answers(node).where(), why);
         return Server.silent(node, cli, nothing);
     }

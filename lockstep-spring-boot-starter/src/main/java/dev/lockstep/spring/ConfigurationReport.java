@@ -27,6 +27,14 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
     private static final String WITHOUT_LOCKSTEP = "does not use Lockstep. ";
     private static final String IGNORED = "ignored ";
 
+    private record Report(Map<String, String> entries, boolean hasWarning) {}
+
+    private record FactoryStatus(String text, boolean bypassesLockstep) {
+        static FactoryStatus bypassing(String reason) {
+            return new FactoryStatus(WITHOUT_LOCKSTEP + reason, true);
+        }
+    }
+
     private final ConfigurableApplicationContext context;
     private final ConfigurableListableBeanFactory beans;
     private final Supplier<Map<String, String>> unbound;
@@ -43,12 +51,11 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
         if (!context.equals(event.getApplicationContext())) {
             return; // of a child context
         }
-        Map<String, String> entries = entries();
+        Report report = report();
+        Map<String, String> entries = report.entries();
         StringBuilder block = new StringBuilder("Lockstep configuration:");
         entries.forEach((subject, text) -> block.append(String.format("%n  %s: %s", subject, text)));
-        if (entries.keySet().stream()
-                        .anyMatch(subject -> StringUtils.startsWithIgnoreCase(subject, IGNORED + "lockstep"))
-                || entries.values().stream().anyMatch(text -> text.startsWith(WITHOUT_LOCKSTEP))) {
+        if (report.hasWarning()) {
             log.warn("{}", block);
         } else if (!entries.isEmpty()) {
             log.info("{}", block);
@@ -57,6 +64,10 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
 
     /** By {@code factory NAME}, {@code cache NAME} and {@code ignored PROPERTY}. Waits for no server. */
     Map<String, String> entries() {
+        return report().entries();
+    }
+
+    private Report report() {
         Map<String, String> caches = new TreeMap<>();
         Map<String, String> ignored = new TreeMap<>(unbound.get());
         beans.getBeanProvider(EffectiveSettings.class).orderedStream().forEach(settings -> {
@@ -67,6 +78,7 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
         Map<String, String> entries = new LinkedHashMap<>();
         List<LockstepConnectionFactory> factories = new ArrayList<>();
         boolean allCreated = true;
+        boolean hasWarning = false;
         for (String name : beans.getBeanNamesForType(RedisConnectionFactory.class, true, false)) {
             boolean created = beans.containsSingleton(name); // a lazy factory stays lazy
             allCreated &= created;
@@ -74,7 +86,9 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
                 factories.add(factory);
                 entries.put("factory " + name, "uses Lockstep, " + factory.deployment());
             } else {
-                entries.put("factory " + name, describeOther(name, created));
+                FactoryStatus status = describeOther(name, created);
+                entries.put("factory " + name, status.text());
+                hasWarning |= status.bypassesLockstep();
             }
         }
         ClientProperties client = beans.getBean(ClientProperties.class);
@@ -95,17 +109,19 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
         }
         caches.forEach((name, text) -> entries.put("cache " + name, text));
         ignored.forEach((property, reason) -> entries.put(IGNORED + property, reason));
-        return entries;
+        hasWarning |=
+                ignored.keySet().stream().anyMatch(property -> StringUtils.startsWithIgnoreCase(property, "lockstep"));
+        return new Report(entries, hasWarning);
     }
 
     static String join(String first, String second) {
         return first + "; " + second;
     }
 
-    private String describeOther(String name, boolean created) {
+    private FactoryStatus describeOther(String name, boolean created) {
         Class<?> type = beans.getType(name, false);
         if (type == null || (!created && type.isAssignableFrom(LettuceConnectionFactory.class))) {
-            return "not created yet";
+            return new FactoryStatus("not created yet", false);
         }
         if (RedissonConfiguration.isReplaced(type, beans)) {
             List<String> users = Stream.of(beans.getDependentBeans(name))
@@ -113,23 +129,23 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
                             && !List.of(beans.getDependenciesForBean(user)).contains(RedissonConfiguration.BEAN))
                     .toList();
             return users.isEmpty()
-                    ? "replaced by " + RedissonConfiguration.BEAN
-                    : WITHOUT_LOCKSTEP + "It is still injected into " + String.join(", ", users)
-                            + ". Inject RedisConnectionFactory by type there";
+                    ? new FactoryStatus("replaced by " + RedissonConfiguration.BEAN, false)
+                    : FactoryStatus.bypassing("It is still injected into " + String.join(", ", users)
+                            + ". Inject RedisConnectionFactory by type there");
         }
         if (RedissonConfiguration.isApplicable(beans)
                 && !beans.getBean(ClientProperties.class).replaceRedissonFactory()) {
-            return WITHOUT_LOCKSTEP + "Set " + RedissonConfiguration.PROPERTY
-                    + "=true to put templates, caches and listeners on Lockstep. The RedissonClient stays as it is";
+            return FactoryStatus.bypassing("Set " + RedissonConfiguration.PROPERTY
+                    + "=true to put templates, caches and listeners on Lockstep. The RedissonClient stays as it is");
         }
         if (type == LettuceConnectionFactory.class) {
-            return WITHOUT_LOCKSTEP
-                    + "It was registered as a finished object, or made by a FactoryBean or for a BeanFactoryPostProcessor."
-                    + " Return it from a @Bean method, and let such a processor ask for it later, by an ObjectProvider";
+            return FactoryStatus.bypassing(
+                    "It was registered as a finished object, or made by a FactoryBean or for a BeanFactoryPostProcessor."
+                            + " Return it from a @Bean method, and let such a processor ask for it later, by an ObjectProvider");
         }
         boolean jedis = "jedis".equalsIgnoreCase(context.getEnvironment().getProperty("spring.data.redis.client-type"));
-        return WITHOUT_LOCKSTEP + "It is a " + type.getName()
+        return FactoryStatus.bypassing("It is a " + type.getName()
                 + ", and only a plain LettuceConnectionFactory is replaced"
-                + (jedis ? ". Remove spring.data.redis.client-type" : "");
+                + (jedis ? ". Remove spring.data.redis.client-type" : ""));
     }
 }

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param promotable whether it may become the primary of its shard, as far as known. Not so: a replica of a Sentinel group whose priority
  *     is 0 for every sentinel, one of a Redis Cluster that says {@code nofailover}, and a tool that receives the replication stream but
  *     does not answer as a server
+ * @param cause the type of its problem
  */
 public record Node(
         NodeAddress address,
@@ -24,13 +25,34 @@ public record Node(
         boolean reachable,
         @Nullable String problem,
         @Nullable String version,
-        boolean promotable) {
+        boolean promotable,
+        ProblemCause cause) {
 
     /** The problem of a server that has neither answered nor failed to. */
     public static final String NOT_ASKED = ProblemText.NOT_ASKED;
 
     /** The problem of a replica at whose address another server answers. */
     public static final String FOREIGN = ProblemText.FOREIGN;
+
+    /** A node whose problem, if it has one, is not classified. */
+    public Node(
+            NodeAddress address,
+            @Nullable String runId,
+            @Nullable ReplicationInfo info,
+            boolean reachable,
+            @Nullable String problem,
+            @Nullable String version,
+            boolean promotable) {
+        this(
+                address,
+                runId,
+                info,
+                reachable,
+                problem,
+                version,
+                promotable,
+                problem == null ? ProblemCause.NONE : ProblemCause.OTHER);
+    }
 
     /** Whether it has answered, or failed to, at least once. */
     public boolean isAsked() {

@@ -1,6 +1,8 @@
 package dev.lockstep.topology;
 
 import io.lettuce.core.RedisException;
+import java.util.EnumSet;
+import java.util.Set;
 
 /** A deployment could not be found or verified. Its text says what was seen, what was expected and what to do next. */
 public final class TopologyException extends RedisException {
@@ -26,14 +28,25 @@ public final class TopologyException extends RedisException {
     }
 
     private final Kind kind;
+    private final EnumSet<ProblemCause> causes = EnumSet.noneOf(ProblemCause.class);
 
-    public TopologyException(Kind kind, String message) {
+    TopologyException(Kind kind, String message) {
+        this(kind, message, Set.of());
+    }
+
+    public TopologyException(Kind kind, String message, Set<ProblemCause> causes) {
         super(message);
         this.kind = kind;
+        this.causes.addAll(causes);
     }
 
     /** What stands in the way. */
     public Kind kind() {
         return kind;
+    }
+
+    /** Why the servers could not be used; empty if that is not known. */
+    public Set<ProblemCause> causes() {
+        return Set.copyOf(causes);
     }
 }

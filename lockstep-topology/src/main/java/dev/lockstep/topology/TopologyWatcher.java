@@ -227,7 +227,7 @@ public final class TopologyWatcher implements AutoCloseable {
                     failure);
         }
         if (failure instanceof TopologyException known) {
-            throw new TopologyException(known.kind(), String.valueOf(known.getMessage()));
+            throw new TopologyException(known.kind(), String.valueOf(known.getMessage()), known.causes());
         }
     }
 

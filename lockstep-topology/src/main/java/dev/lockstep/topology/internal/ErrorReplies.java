@@ -84,4 +84,9 @@ public final class ErrorReplies {
     private static boolean isOneOf(@Nullable String error, List<String> beginnings) {
         return error != null && beginnings.stream().anyMatch(error::startsWith);
     }
+
+    /** Whether the text contains the reply of a server that has reached {@code maxclients}. */
+    public static boolean isMaxClients(String error) {
+        return error.contains("max number of clients");
+    }
 }

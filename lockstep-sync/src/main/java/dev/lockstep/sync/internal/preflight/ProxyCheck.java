@@ -4,9 +4,9 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.Node;
+import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.TopologyWatcher;
-import dev.lockstep.topology.internal.ProblemText;
 import java.time.Duration;
 
 /** Tells a proxy that passes on only commands for data from a server that cannot be reached, or that wants TLS. */
@@ -26,7 +26,7 @@ final class ProxyCheck {
     static void refuseIfProxy(Deployment deployment, NetworkThreads threads, String side, TopologyException failure) {
         if (deployment.mode() != Deployment.Mode.STANDALONE
                 || failure.kind() != TopologyException.Kind.UNREACHABLE
-                || ProblemText.isOutOfReach(failure.getMessage())) {
+                || failure.causes().stream().anyMatch(ProblemCause::isOutOfReach)) {
             return;
         }
         Deployment brief = deployment.toBuilder().timeout(TIMEOUT).build();

@@ -4,9 +4,9 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.internal.ErrorCode;
-import dev.lockstep.topology.internal.ProblemText;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,7 +62,8 @@ public final class Waiting {
             try {
                 return ServerAccess.open(deployment, threads, "lockstep-" + side);
             } catch (TopologyException e) {
-                if (ProblemText.killCommand(e.getMessage()) == null) {
+                if (!e.causes().contains(ProblemCause.BUSY_SCRIPT)
+                        && !e.causes().contains(ProblemCause.BUSY_FUNCTION)) {
                     ProxyCheck.refuseIfProxy(deployment, threads, side, e);
                     throw e;
                 }

@@ -1,11 +1,15 @@
 package dev.lockstep.topology.internal.connect;
 
+import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.TopologyException.Kind;
 import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.ErrorCode;
+import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.ProblemText;
 import dev.lockstep.topology.internal.config.Credentials;
 import io.lettuce.core.RedisCommandExecutionException;
+import io.lettuce.core.RedisCommandTimeoutException;
+import io.lettuce.core.RedisConnectionException;
 import java.net.ConnectException;
 import java.net.UnknownHostException;
 import java.nio.channels.UnresolvedAddressException;
@@ -19,11 +23,24 @@ import org.jspecify.annotations.Nullable;
  *
  * @param lasting whether trying again soon is no use
  */
-public record Problem(Kind kind, String text, boolean lasting) {
+public record Problem(Kind kind, String text, boolean lasting, ProblemCause cause) {
 
     /** Of an address whose settings are right, since it has answered before. */
     public static final Problem CLOSING = new Problem(
             Kind.UNREACHABLE, "it closes new connections, as a proxy does that has no server behind it", false);
+
+    /** The reason for closing a connection on which a poll got no reply. */
+    public static final class PollTimeoutException extends RedisConnectionException {
+        private static final long serialVersionUID = 1L;
+
+        public PollTimeoutException() {
+            super(ProblemText.LATE);
+        }
+    }
+
+    public Problem(Kind kind, String text, boolean lasting) {
+        this(kind, text, lasting, ProblemCause.OTHER);
+    }
 
     /** What an exception of Lettuce says about a server that was expected to be a data node or a sentinel. */
     public static Problem of(Throwable failure, ConnectionStyle style) {
@@ -38,14 +55,24 @@ public record Problem(Kind kind, String text, boolean lasting) {
                         false);
             }
             if (at instanceof UnknownHostException || at instanceof UnresolvedAddressException) {
-                return new Problem(Kind.UNREACHABLE, ProblemText.UNRESOLVED, true);
+                return new Problem(Kind.UNREACHABLE, ProblemText.UNRESOLVED, true, ProblemCause.UNKNOWN_HOST);
             }
             if (at instanceof ConnectException
                     && String.valueOf(at.getMessage()).contains("refused")) {
-                return new Problem(Kind.UNREACHABLE, ProblemText.REFUSED + " (connection refused)", true);
+                return new Problem(
+                        Kind.UNREACHABLE,
+                        ProblemText.REFUSED + " (connection refused)",
+                        true,
+                        ProblemCause.CONNECTION_REFUSED);
             }
             if (at instanceof TimeoutException) { // of the JDK, without a message
                 return silence(style);
+            }
+            if (at instanceof RedisCommandTimeoutException) {
+                return silence(style);
+            }
+            if (at instanceof PollTimeoutException) {
+                return new Problem(Kind.UNREACHABLE, ProblemText.LATE, false, ProblemCause.TIMEOUT);
             }
             if (at instanceof SSLException && !String.valueOf(at.getMessage()).contains("timed out")) {
                 return ofTls(String.valueOf(at.getMessage()), style);
@@ -68,7 +95,21 @@ public record Problem(Kind kind, String text, boolean lasting) {
                             + style.otherwise(),
                     false);
         }
-        return new Problem(Kind.UNREACHABLE, text, false);
+        return new Problem(Kind.UNREACHABLE, text, false, classify(text));
+    }
+
+    /** Classifies a server's error reply or a message of the operating system. */
+    private static ProblemCause classify(String error) {
+        if (error.contains("BUSY ") && error.contains(" KILL")) {
+            return error.contains("FUNCTION KILL") ? ProblemCause.BUSY_FUNCTION : ProblemCause.BUSY_SCRIPT;
+        }
+        if (ErrorReplies.isMaxClients(error)) {
+            return ProblemCause.MAX_CLIENTS;
+        }
+        String lowerCase = error.toLowerCase(Locale.ROOT);
+        return lowerCase.contains("no route to host") || lowerCase.contains("unreachable")
+                ? ProblemCause.NO_ROUTE
+                : ProblemCause.OTHER;
     }
 
     /** Whether the other side has closed a new connection during the handshake. */
@@ -128,7 +169,7 @@ public record Problem(Kind kind, String text, boolean lasting) {
                             + " or use redis:// for a single server",
                     true);
         }
-        return new Problem(Kind.UNREACHABLE, "it answers " + firstWords(reply), false);
+        return new Problem(Kind.UNREACHABLE, "it answers " + firstWords(reply), false, classify(reply));
     }
 
     /** The problem of a server whose mode is not the expected one; null if the mode fits, or is not reported. */
@@ -149,7 +190,7 @@ public record Problem(Kind kind, String text, boolean lasting) {
     public static Problem silence(ConnectionStyle style) {
         // A server without TLS takes the handshake for an unfinished command and waits for the rest of it
         String hint = style.tls() ? "; if that port has no TLS, " + style.otherwise() : "";
-        return new Problem(Kind.UNREACHABLE, ProblemText.LATE + hint, false);
+        return new Problem(Kind.UNREACHABLE, ProblemText.LATE + hint, false, ProblemCause.TIMEOUT);
     }
 
     public static Problem late(String what) {

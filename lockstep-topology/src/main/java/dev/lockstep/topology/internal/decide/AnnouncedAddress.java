@@ -3,6 +3,7 @@ package dev.lockstep.topology.internal.decide;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.ReplicationInfo;
 import org.jspecify.annotations.Nullable;
 
@@ -24,7 +25,9 @@ public final class AnnouncedAddress {
         String problem = String.valueOf(node.problem());
         if (leads != null && isInStep(leads, node.address())) {
             return withProblem(
-                    node, "it " + problem(node.address(), problem, deployment.mode() == Deployment.Mode.CLUSTER));
+                    node,
+                    node.cause(),
+                    "it " + problem(node.address(), problem, deployment.mode() == Deployment.Mode.CLUSTER));
         }
         // Servers that were set up on one machine name each other by a loopback address, which fails from elsewhere.
         boolean elsewhere =
@@ -32,6 +35,7 @@ public final class AnnouncedAddress {
         return elsewhere
                 ? withProblem(
                         node,
+                        node.cause(),
                         problem
                                 + ". The other servers name this address, which cannot be reached from here: let"
                                 + " the server announce one that clients reach, or add addressTranslation to the URI")
@@ -63,8 +67,8 @@ public final class AnnouncedAddress {
                 + "-announce-ip to an address that all clients reach";
     }
 
-    /** A copy of the node with another description of its problem. */
-    public static Node withProblem(Node node, String problem) {
+    /** A copy of the node with another problem. */
+    public static Node withProblem(Node node, ProblemCause cause, String problem) {
         return new Node(
                 node.address(),
                 node.runId(),
@@ -72,6 +76,7 @@ public final class AnnouncedAddress {
                 node.reachable(),
                 problem,
                 node.version(),
-                node.promotable());
+                node.promotable(),
+                cause);
     }
 }

@@ -3,6 +3,7 @@ package dev.lockstep.topology.internal.decide;
 import dev.lockstep.topology.HistoryGraph;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.ReplicationInfo;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -54,6 +55,6 @@ public final class ForeignServers {
 
     /** The replica as one that cannot be reached. */
     public static Node hiddenAt(NodeAddress address) {
-        return new Node(address, null, null, false, Node.FOREIGN, null, false);
+        return new Node(address, null, null, false, Node.FOREIGN, null, false, ProblemCause.FOREIGN_SERVER);
     }
 }

@@ -2,12 +2,12 @@ package dev.lockstep.topology.internal.observe;
 
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.TopologyException.Kind;
 import dev.lockstep.topology.internal.Hosts;
-import dev.lockstep.topology.internal.ProblemText;
 import dev.lockstep.topology.internal.connect.ConnectionStyle;
 import dev.lockstep.topology.internal.connect.Problem;
 import dev.lockstep.topology.internal.probe.NodeProbe;
@@ -16,6 +16,7 @@ import dev.lockstep.topology.internal.probe.SentinelProbe;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -117,10 +118,14 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
             kind = Kind.NO_PRIMARY;
         }
         String text = findings.stream().map(Finding::toString).collect(Collectors.joining("; "));
-        String far = kind == Kind.UNREACHABLE && ProblemText.isLate(text)
+        Set<ProblemCause> causes =
+                findings.stream().map(finding -> finding.problem().cause()).collect(Collectors.toSet());
+        boolean timedOut = causes.contains(ProblemCause.TIMEOUT) || causes.contains(ProblemCause.SLOW_REPLY);
+        String far = kind == Kind.UNREACHABLE && timedOut
                 ? ". If they are far away, raise connectTimeout and socketTimeout"
                 : "";
-        return new TopologyException(kind, "No verified primary for " + deployment + ". " + text + next(kind) + far);
+        return new TopologyException(
+                kind, "No verified primary for " + deployment + ". " + text + next(kind) + far, causes);
     }
 
     /** In a cluster of which some primaries answer, the healthy nodes explain nothing. */

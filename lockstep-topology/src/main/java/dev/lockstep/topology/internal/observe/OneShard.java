@@ -4,6 +4,7 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.FailoverTiming;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
@@ -411,7 +412,8 @@ final class OneShard implements Shards {
         Long listedAt = hiddenAt.get(replica.address());
         boolean gone = listedAt != null && context.clock().getAsLong() - listedAt > PrimaryDecision.PATIENCE;
         return gone && !replica.reachable()
-                ? AnnouncedAddress.withProblem(replica, "its primary has not listed it for more than 10 s")
+                ? AnnouncedAddress.withProblem(
+                        replica, ProblemCause.OTHER, "its primary has not listed it for more than 10 s")
                 : replica;
     }
 

@@ -5,6 +5,7 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.NodeReport;
+import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
@@ -509,7 +510,14 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
     public Node node() {
         Problem problem = problem();
         return new Node(
-                address, runId, info(), reachable(), problem == null ? null : problem.text(), version, promotable);
+                address,
+                runId,
+                info(),
+                reachable(),
+                problem == null ? null : problem.text(),
+                version,
+                promotable,
+                problem == null ? ProblemCause.NONE : problem.cause());
     }
 
     /** See {@link Node#promotable}. */

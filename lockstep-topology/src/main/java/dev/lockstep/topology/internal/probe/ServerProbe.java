@@ -2,6 +2,7 @@ package dev.lockstep.topology.internal.probe;
 
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.internal.Patience;
 import dev.lockstep.topology.internal.PollBudget;
@@ -11,7 +12,6 @@ import dev.lockstep.topology.internal.connect.ConnectionStyle;
 import dev.lockstep.topology.internal.connect.FreshNames;
 import dev.lockstep.topology.internal.connect.ProbeConnection;
 import dev.lockstep.topology.internal.connect.Problem;
-import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.api.StatefulConnection;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -133,8 +133,12 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
     private void countSilence(CompletableFuture<A> mine, C connection) {
         AsyncClient client = style.sentinel() ? context.sentinelClient() : context.client();
         Patience.Reader reader = Patience.on(client.eventLoopOf(connection));
-        Problem late = Problem.late(ProblemText.NO_ANSWER_WITHIN
-                + context.deployment().socketTimeout().toMillis() + " ms");
+        Problem late = new Problem(
+                TopologyException.Kind.UNREACHABLE,
+                ProblemText.NO_ANSWER_WITHIN
+                        + context.deployment().socketTimeout().toMillis() + " ms",
+                false,
+                ProblemCause.SLOW_REPLY);
         Patience.expect(mine, context.socketTimeout() / 2, reader, () -> {
             whileUnderWay(mine, () -> failed(late));
             Patience.expect(
@@ -147,7 +151,7 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
     }
 
     private void giveUp() {
-        link.drop(new RedisConnectionException(ProblemText.LATE));
+        link.drop(new Problem.PollTimeoutException());
     }
 
     /** Runs the action on the watcher's thread, unless that poll has ended by then. Any thread may call this. */

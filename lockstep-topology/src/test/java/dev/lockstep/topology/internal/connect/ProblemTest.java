@@ -1,15 +1,25 @@
 package dev.lockstep.topology.internal.connect;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.params.provider.Arguments.arguments;
 
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.TopologyException;
+import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisConnectionException;
+import java.net.ConnectException;
+import java.net.SocketException;
+import java.net.UnknownHostException;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeoutException;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class ProblemTest {
@@ -35,5 +45,38 @@ class ProblemTest {
                         TopologyException.Kind.UNREACHABLE,
                         "it closes new connections, as a proxy does that has no server behind it; if it wants TLS, use rediss…://",
                         false));
+    }
+
+    static Stream<Arguments> failures() {
+        return Stream.of(
+                arguments(new ConnectException("Connection refused"), ProblemCause.CONNECTION_REFUSED, true, true),
+                arguments(new TimeoutException(), ProblemCause.TIMEOUT, true, true),
+                arguments(new RedisCommandTimeoutException("in any words"), ProblemCause.TIMEOUT, true, true),
+                arguments(new Problem.PollTimeoutException(), ProblemCause.TIMEOUT, true, true),
+                arguments(new UnknownHostException(), ProblemCause.UNKNOWN_HOST, false, true),
+                arguments(new SocketException("No route to host"), ProblemCause.NO_ROUTE, false, true),
+                arguments(new SocketException("Network is unreachable"), ProblemCause.NO_ROUTE, false, true),
+                arguments(new IllegalStateException("nothing listens there"), ProblemCause.OTHER, false, false));
+    }
+
+    @ParameterizedTest
+    @MethodSource("failures")
+    void a_failure_has_a_cause(Throwable failure, ProblemCause cause, boolean mayBeDead, boolean outOfReach) {
+        assertThat(Problem.of(new CompletionException(failure), PLAIN).cause()).isEqualTo(cause);
+        assertThat(cause.mayBeDead()).isEqualTo(mayBeDead);
+        assertThat(cause.isOutOfReach()).isEqualTo(outOfReach);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "BUSY Redis is busy running a script. You can only call SCRIPT KILL, BUSY_SCRIPT",
+        "BUSY Redis is busy running a script. You can only call FUNCTION KILL, BUSY_FUNCTION",
+        "BUSY Slow module operation, OTHER",
+        "ERR max number of clients reached, MAX_CLIENTS",
+        "NOAUTH Authentication required, OTHER",
+    })
+    void an_error_reply_has_a_cause(String reply, ProblemCause cause) {
+        assertThat(Problem.ofReply(reply, false).cause()).isEqualTo(cause);
+        assertThat(cause.isOutOfReach()).isFalse();
     }
 }
