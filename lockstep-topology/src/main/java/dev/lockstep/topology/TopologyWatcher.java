@@ -103,6 +103,7 @@ public final class TopologyWatcher implements AutoCloseable {
     }
 
     private TopologyWatcher started() {
+        LOG.debug("Watching {}", deployment);
         seat.begin();
         if (ownLoop != null) {
             ownLoop.start();
@@ -411,6 +412,7 @@ public final class TopologyWatcher implements AutoCloseable {
     public void close() {
         if (!closed) {
             closed = true;
+            LOG.debug("Stopped watching {}", deployment);
             seat.leave();
             if (ownLoop != null) {
                 ownLoop.close();

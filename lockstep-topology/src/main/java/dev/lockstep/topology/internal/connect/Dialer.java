@@ -10,6 +10,8 @@ import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.NestedMultiOutput;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Opens a watcher's connections to data nodes. It finds out whether the endpoint is a proxy that must not be greeted, as twemproxy, which
@@ -20,6 +22,8 @@ public final class Dialer {
     /* A load balancer without a server closes new connections too, and taking it for such a proxy would drop promises for good. So the
      * proof is a connection that answers PING and then ends at the greeting, twice in a row. An endpoint that has taken the greeting
      * once is never tried. */
+
+    private static final Logger LOG = LoggerFactory.getLogger(Dialer.class);
 
     private final AsyncClient client;
     private final UnaryOperator<Deployment> toCluster;
@@ -83,6 +87,7 @@ public final class Dialer {
                         return CompletableFuture.failedFuture(failure);
                     }
                     spoken = plain;
+                    LOG.debug("{} rejects the handshake, and is treated as a proxy: no HELLO, CLIENT or INFO", address);
                     settled = true;
                     return connect(address);
                 });

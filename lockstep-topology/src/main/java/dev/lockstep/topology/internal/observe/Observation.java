@@ -233,6 +233,12 @@ public final class Observation {
         boolean changed = !present.equals(structure)
                 || !unkept.equals(before.unkeptPromises())
                 || !Objects.equals(isolatedPrimary, shards.isolatedPrimary());
+        if (!unkept.equals(before.unkeptPromises())) {
+            LOG.debug("{}: unsupported guarantees are now {}", context.deployment(), unkept);
+        }
+        if (!Objects.equals(isolatedPrimary, shards.isolatedPrimary())) {
+            LOG.debug("Isolated primary changed from {} to {}", isolatedPrimary, shards.isolatedPrimary());
+        }
         isolatedPrimary = shards.isolatedPrimary();
         Topology after = new Topology(before.version() + (changed ? 1 : 0), seen, unkept);
         current = after;

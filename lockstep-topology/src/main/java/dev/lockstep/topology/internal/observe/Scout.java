@@ -91,12 +91,19 @@ final class Scout {
         if (before != null && (replaced || seen.replicas() < before.replicas())) {
             formerHistory = replaced ? before.standing.history() : formerHistory;
             doubting = true;
+            LOG.debug(
+                    "{} {}; checking where new connections lead",
+                    primary.address(),
+                    replaced ? "is another server now" : "has lost a replica");
             doubtedAt = now;
             lookedAt = now;
             looks = 0;
             elsewhere = 0;
         }
-        doubting &= now - doubtedAt < DOUBT_FOR;
+        if (doubting && now - doubtedAt >= DOUBT_FOR) {
+            doubting = false;
+            LOG.debug("No longer checking where new connections to {} lead", primary.address());
+        }
         if (!doubting || looking) {
             return Long.MAX_VALUE;
         }
@@ -164,6 +171,7 @@ final class Scout {
     }
 
     private void leave(Sight ours, Sight found) {
+        LOG.debug("New connections reach primary {}, which is preferred to {}", found.who(), ours.who());
         String history = ours.standing.history();
         if (history != null) {
             left.add(history);

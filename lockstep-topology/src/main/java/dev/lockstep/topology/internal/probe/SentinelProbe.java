@@ -21,6 +21,8 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Polls one sentinel, and subscribes to its events on the same connection.
@@ -28,6 +30,8 @@ import org.jspecify.annotations.Nullable;
  * <p>An event only makes the next poll due at once: a poll reports the epoch, and an event does not.
  */
 public final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnection<String, String>, SentinelAnswer> {
+
+    private static final Logger LOG = LoggerFactory.getLogger(SentinelProbe.class);
 
     private final Runnable onNews;
     private @Nullable String id;
@@ -72,6 +76,9 @@ public final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnecti
 
     @Override
     void answered(SentinelAnswer read) {
+        if (answer == null || !answer.named().equals(read.named())) {
+            LOG.debug("Sentinel {} reports {}", address, read.named());
+        }
         id = read.id() == null ? address.toString() : read.id();
         answer = read;
         answerAskedAt = polledAt();

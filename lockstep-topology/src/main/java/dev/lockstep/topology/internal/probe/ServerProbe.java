@@ -17,6 +17,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Polls one server on its own connection, one poll at a time. {@code C} is the type of the connection, {@code A} that of an answer.
@@ -26,6 +28,8 @@ import org.jspecify.annotations.Nullable;
  */
 public abstract class ServerProbe<C extends StatefulConnection<String, String>, A>
         implements ProbeConnection.Events<C> {
+
+    private static final Logger LOG = LoggerFactory.getLogger(ServerProbe.class);
 
     final NodeAddress address;
     final ProbeContext context;
@@ -151,6 +155,7 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
     }
 
     private void giveUp() {
+        LOG.debug("Closing the polling connection to {}: no reply", address);
         link.drop(new Problem.PollTimeoutException());
     }
 
@@ -174,6 +179,9 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
     }
 
     void succeeded() {
+        if (problem != null) {
+            LOG.debug("{} is reachable", address);
+        }
         problem = null;
         tried = true;
         heard = true;
@@ -185,6 +193,10 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
     }
 
     void failed(Problem why) {
+        if (!tried || problem == null || problem.kind() != why.kind() || problem.cause() != why.cause()) {
+            // Not the text: an error reply may echo the arguments of AUTH.
+            LOG.debug("{} is unusable: {}, {}", address, why.kind(), why.cause());
+        }
         problem = why;
         tried = true;
     }
@@ -228,6 +240,7 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
 
     @Override
     public void up(C connection) {
+        LOG.debug("Opened a polling connection to {}", address);
         poll = null;
         pollNow = true;
     }
