@@ -8,6 +8,7 @@ import dev.lockstep.local.LocalRedis;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -50,11 +51,25 @@ class UnsafeSettingsIT {
 
     @Test
     void ordinaryServersHaveNone() {
-        try (LocalDeployment redis = LocalRedis.standalone().replicas(1).start();
-                Lockstep cache = connect(redis)) {
-            cache.primary().sync().set("key", "value");
-            assertThat(cache.replica().sync().get("key")).isEqualTo("value");
-            assertThat(told).isEmpty();
+        try (LocalDeployment redis = LocalRedis.standalone().replicas(1).start()) {
+            long before = configCalls(redis);
+            try (Lockstep cache = connect(redis)) {
+                // The client reads two settings from each of the two servers.
+                await().atMost(Duration.ofSeconds(20)).until(() -> configCalls(redis) - before >= 4);
+                // These replies follow those of CONFIG GET on the same connections.
+                cache.primary().sync().set("key", "value");
+                assertThat(cache.replica().sync().get("key")).isEqualTo("value");
+                assertThat(told).isEmpty();
+            }
         }
+    }
+
+    private static long configCalls(LocalDeployment redis) {
+        Pattern calls = Pattern.compile("cmdstat_config[^:]*:calls=(\\d+)");
+        return redis.dataNodes().stream()
+                .flatMap(node -> calls.matcher(String.valueOf(node.command("INFO", "commandstats")))
+                        .results())
+                .mapToLong(match -> Long.parseLong(match.group(1)))
+                .sum();
     }
 }

@@ -1,6 +1,7 @@
 package dev.lockstep.spring;
 
 import dev.lockstep.client.Lockstep;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
@@ -14,10 +15,16 @@ final class FirstContact {
 
     private final Lockstep lockstep;
     private final long began = System.nanoTime();
+    private volatile long timeoutNanos = PATIENCE;
     private volatile boolean made;
 
     FirstContact(Lockstep lockstep) {
         this.lockstep = lockstep;
+    }
+
+    /** For tests, which must not depend on how fast an application starts. */
+    void setTimeout(Duration timeout) {
+        timeoutNanos = timeout.toNanos();
     }
 
     boolean isMade() {
@@ -30,7 +37,7 @@ final class FirstContact {
     /** Waits for it, but only in the client's first seconds. Sends nothing. */
     void await() {
         while (!isMade()
-                && System.nanoTime() - began < PATIENCE
+                && System.nanoTime() - began < timeoutNanos
                 && !Thread.currentThread().isInterrupted()) {
             LockSupport.parkNanos(PAUSE);
         }

@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Tag;
@@ -133,16 +134,20 @@ class EndpointsIT {
     @Test
     void theFirstHealthCheckWaitsForTheFirstConnection() {
         try (LocalDeployment server = LocalRedis.standalone().links(true).start()) {
-            server.clientLink(server.primary()).slow(Duration.ofMillis(50));
-            // On a busy machine the first connection may take longer than the check waits for it.
-            soon("UP at the first check", () -> {
-                AtomicReference<Status> first = new AtomicReference<>();
-                Applications.runner(server)
-                        .run(application -> first.set(application
-                                .getBean(HealthIndicator.class)
-                                .health()
-                                .getStatus()));
-                return first.get().equals(Status.UP);
+            server.clientLink(server.primary()).cut();
+            Applications.runner(server).run(application -> {
+                application.getBean(LockstepConnectionFactory.class).contact().setTimeout(Duration.ofMinutes(1));
+                HealthIndicator indicator = application.getBean(HealthIndicator.class);
+                FutureTask<Status> first =
+                        new FutureTask<>(() -> indicator.health().getStatus());
+                Thread checker = new Thread(first, "first-health-check");
+                checker.start();
+                soon(
+                        "a check that waits or has ended",
+                        () -> first.isDone() || checker.getState() == Thread.State.TIMED_WAITING);
+                server.clientLink(server.primary()).heal();
+
+                assertThat(first.get()).isEqualTo(Status.UP);
             });
         }
     }
