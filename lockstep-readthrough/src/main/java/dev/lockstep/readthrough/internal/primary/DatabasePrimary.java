@@ -6,6 +6,8 @@ import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Asks a connection whether the primary answers its reads.
@@ -26,6 +28,10 @@ public final class DatabasePrimary {
     public final PrimarySearch.Failures failedSearches;
     private final String asRead;
     private final String asWrite;
+
+    /** The complete read queries by their isolation expression, which may differ between the servers of one pool. */
+    private final Map<String, String> readQueries = new ConcurrentHashMap<>();
+
     private final Warnings warnings = new Warnings();
     private volatile boolean split;
 
@@ -91,7 +97,8 @@ public final class DatabasePrimary {
     }
 
     public Answer askAsRead(Connection connection) throws SQLException {
-        return ask(connection, asRead + known.database.forbidsDirtyReads(connection));
+        String isolation = known.database.forbidsDirtyReads(connection);
+        return ask(connection, readQueries.computeIfAbsent(isolation, asRead::concat));
     }
 
     /** Where the reads of a connection go, as it is now. */
