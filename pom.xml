@@ -277,11 +277,6 @@
         <artifactId>hibernate-core</artifactId>
         <version>7.4.15.Final</version>
       </dependency>
-      <dependency>
-        <groupId>org.openjdk.jmh</groupId>
-        <artifactId>jmh-core</artifactId>
-        <version>1.37</version>
-      </dependency>
     </dependencies>
   </dependencyManagement>
 
@@ -494,7 +489,7 @@
           <artifactId>maven-javadoc-plugin</artifactId>
           <version>3.12.0</version>
           <configuration>
-            <excludePackageNames>*.internal.*</excludePackageNames>
+            <excludePackageNames>*.internal:*.internal.*:dev.lockstep.client.lettuce</excludePackageNames>
             <doclint>all,-missing</doclint>
             <failOnWarnings>true</failOnWarnings>
             <quiet>true</quiet>
