@@ -1,6 +1,6 @@
 package dev.lockstep.drill;
 
-import dev.lockstep.drill.internal.database.RecoveryChecker;
+import dev.lockstep.drill.internal.database.RecoveryLimit;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -31,7 +31,7 @@ public record DatabaseOutage(
 
     /** Whether no other fault postponed the time at which writers were due. */
     public boolean isAlone() {
-        return dueNanos - withoutCacheNanos == RecoveryChecker.ALLOWED;
+        return dueNanos - withoutCacheNanos == RecoveryLimit.NANOS;
     }
 
     /** Whether the writers of this cache were back later than they were due. */

@@ -170,7 +170,7 @@ public final class DatabaseExecution implements AutoCloseable {
             }
         }
         if (striker.hasAlone()) {
-            runUntil(faults, () -> servers.now() > from + RecoveryChecker.ALLOWED); // or the next fault is not alone
+            runUntil(faults, () -> servers.now() > from + RecoveryLimit.NANOS); // or the next fault is not alone
         }
         return problem == null && Arrays.stream(goneWriters).sum() == 0;
     }

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 final class DatabaseStriker implements AutoCloseable {
     private static final int ALONE = 2;
     /** Longer than writers should take, so that the next fault does not hide that they are late. */
-    private static final long PAUSE = 2 * RecoveryChecker.ALLOWED;
+    private static final long PAUSE = 2 * RecoveryLimit.NANOS;
 
     private final List<DatabaseFault> kinds;
     private final Deque<Beside> beside;

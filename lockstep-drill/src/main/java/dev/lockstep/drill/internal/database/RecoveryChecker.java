@@ -20,8 +20,7 @@ import java.util.stream.Stream;
  * for more than two seconds from then until the next fault. A fault of Redis or of a pod may hold up only writers with a cache,
  * so their two seconds begin when it is over.
  */
-public final class RecoveryChecker {
-    public static final long ALLOWED = 2_000_000_000;
+final class RecoveryChecker {
     static final int TRANSACTIONS = 2;
 
     /** A stretch of time; it ends at {@link CacheHistory#NEVER} if the drill ended first. */
@@ -64,7 +63,7 @@ public final class RecoveryChecker {
                     strike.from(),
                     strike.healed(),
                     plain,
-                    since > end - ALLOWED ? NEVER : since + ALLOWED,
+                    since > end - RecoveryLimit.NANOS ? NEVER : since + RecoveryLimit.NANOS,
                     back));
         }
         return outages;
@@ -86,7 +85,7 @@ public final class RecoveryChecker {
     private static Span quiet(long moment, List<Span> troubles, long end) {
         long from = moment;
         for (Span trouble : troubles) {
-            if (trouble.from() - ALLOWED > from) {
+            if (trouble.from() - RecoveryLimit.NANOS > from) {
                 return new Span(from, trouble.from());
             }
             from = Math.max(from, trouble.to());
@@ -97,7 +96,8 @@ public final class RecoveryChecker {
     private static long lastStall(List<Work> writers, Span quiet) {
         return writers.stream()
                 .flatMap(writer -> writer.transactions().stream())
-                .filter(one -> Math.min(one.to(), quiet.to()) - Math.max(one.from(), quiet.from()) > ALLOWED)
+                .filter(one ->
+                        Math.min(one.to(), quiet.to()) - Math.max(one.from(), quiet.from()) > RecoveryLimit.NANOS)
                 .mapToLong(Span::to)
                 .max()
                 .orElse(0);
