@@ -160,6 +160,9 @@ public final class FollowedCache {
     synchronized void sawProof(long millisLeft, long askedAt) {
         if (millisLeft >= 0) {
             provenAt = askedAt - TimeUnit.MILLISECONDS.toNanos(life() - millisLeft);
+            if (!isProven) {
+                log.debug("A log follower has caught up for the cache {}", name());
+            }
             isProven = true;
         } else if (isProven && askedAt - provenAt >= TimeUnit.MILLISECONDS.toNanos(life())) {
             isProven = false;

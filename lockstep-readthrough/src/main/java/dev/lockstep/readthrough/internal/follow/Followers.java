@@ -161,6 +161,7 @@ public final class Followers {
         if (running != null && running.hasEnded()) {
             rest = running.hasWorked() ? SHORTEST_REST : Math.min(LONGEST_REST, 2 * Math.max(rest, SHORTEST_REST));
             restsUntil = now + rest;
+            log.debug("The log follower has ended; retrying in {} ms", TimeUnit.NANOSECONDS.toMillis(rest));
             follower = null;
             if (!running.hasWorked()) {
                 seat.leave(); // another process may do better
@@ -178,6 +179,7 @@ public final class Followers {
         if (!isSeated) {
             wanted.forEach(FollowedCache::leftToOthers);
         } else if (follower == null && !closed) {
+            log.debug("Starting the log follower for {} caches", wanted.size());
             follower = new Follower(parts, wanted, beat, wakeUp::release);
         }
     }
@@ -186,6 +188,7 @@ public final class Followers {
         Follower running = follower;
         follower = null;
         if (running != null) {
+            log.debug("Stopping the log follower");
             running.stop();
         }
     }

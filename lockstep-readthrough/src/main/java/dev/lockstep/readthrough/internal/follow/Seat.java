@@ -7,12 +7,16 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * One of two Redis keys whose holders follow the log. With two, a cache stays warm when one process ends. They only save work: nothing
  * goes wrong if more processes follow, or none. Confined to one thread.
  */
 final class Seat {
+
+    private static final Logger log = LoggerFactory.getLogger(Seat.class);
 
     private static final int SEATS = 2;
     private static final long LIFE_MILLIS = 5_000;
@@ -50,6 +54,7 @@ final class Seat {
         for (int seat = 0; seat < SEATS && held == null; seat++) {
             if (Boolean.TRUE.equals(scripts.hold(prefix + seat, holder, LIFE_MILLIS))) {
                 held = prefix + seat;
+                log.debug("Acquired the follower lease {}", held);
                 renewedAt = now;
             }
         }
@@ -60,6 +65,9 @@ final class Seat {
     CompletionStage<?> leave() {
         String key = held;
         held = null;
+        if (key != null) {
+            log.debug("Releasing the follower lease {}", key);
+        }
         return key == null ? CompletableFuture.completedFuture(true) : entries.remove(key, holder);
     }
 }

@@ -306,6 +306,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
                 throw e;
             }
             lockedUntil = clock.getAsLong() + LOCKED_PAUSE;
+            log.debug("The table lockstep_lock is locked, so caching is paused");
             warnings.once("Values are not cached for now. {}", SqlErrors.said(e));
             return new BitSet();
         }
@@ -421,6 +422,12 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         KnownGate after =
                 before == null ? KnownGate.first(state, version, asked, now) : before.after(state, version, asked, now);
         belief = after;
+        if (log.isDebugEnabled() && (before == null || !before.gate().equals(after.gate()))) {
+            log.debug(
+                    "Version {} of lockstep_gate is in effect: {}",
+                    version,
+                    after.gate().text());
+        }
         latest = before == null ? after : latest().after(state, version, asked, now);
     }
 
@@ -481,9 +488,13 @@ public final class DatabaseGate implements Gate, AutoCloseable {
                 boolean opened = connection.open();
                 update(this::decision);
                 if (opened) {
+                    log.debug("Reconnected to the database at {}", primary.server());
                     connection.use(routes::probe);
                 }
                 answers = true;
+                if (failed) {
+                    log.debug("The table lockstep_gate can be read again");
+                }
                 failed = false;
             } catch (SQLException | RuntimeException e) {
                 if (!failed && !closed) {

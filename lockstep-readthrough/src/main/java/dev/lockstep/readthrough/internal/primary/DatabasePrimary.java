@@ -8,6 +8,8 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Asks a connection whether the primary answers its reads.
@@ -17,6 +19,8 @@ import java.util.concurrent.ConcurrentHashMap;
  * from then on each load runs in a transaction that the proxy takes for a writer's.
  */
 public final class DatabasePrimary {
+
+    private static final Logger log = LoggerFactory.getLogger(DatabasePrimary.class);
 
     /** A proxy that sends a fifth of the statements to replicas passes this many probes once in 1,000 times. */
     private static final int PROBES = 32;
@@ -54,7 +58,7 @@ public final class DatabasePrimary {
             if (!reads.equals(expected)) {
                 expected = ask(connection, asWrite).server; // a pooler may have moved the connection to a new primary
                 if (!reads.equals(expected)) {
-                    split = true;
+                    markReadWriteSplit();
                 }
             }
         }
@@ -85,7 +89,7 @@ public final class DatabasePrimary {
             load.setAutoCommit(true);
             return challenge(load, pinned);
         }
-        split = true;
+        markReadWriteSplit();
         return pinned;
     }
 
@@ -119,6 +123,13 @@ public final class DatabasePrimary {
                 : origin;
     }
 
+    private void markReadWriteSplit() {
+        if (!split) {
+            split = true;
+            log.debug("A proxy splits reads from writes, so each load now runs in a transaction");
+        }
+    }
+
     private boolean isPrimary(Answer reads) {
         return !reads.onlyReads && known.is(reads.server);
     }
@@ -126,7 +137,7 @@ public final class DatabasePrimary {
     private Origin judge(Answer reads, Answer writes) {
         Origin origin = known.judge(writes.server, writes.onlyReads);
         if (!reads.server.equals(writes.server)) {
-            split = true;
+            markReadWriteSplit();
             return new Origin(Origin.Kind.SPLIT, reads.server);
         }
         if (writes.onlyReads || origin.kind() == Origin.Kind.FORMER) {

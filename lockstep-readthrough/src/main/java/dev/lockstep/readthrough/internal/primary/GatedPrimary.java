@@ -16,6 +16,8 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The primary of caches that are never older: the server on which the cache's own connection reads the gate.
@@ -25,6 +27,8 @@ import org.jspecify.annotations.Nullable;
  * is then replaced, until it leads elsewhere or new connections lead to that server, too: then it has become the primary again.
  */
 public final class GatedPrimary extends KnownPrimary {
+
+    private static final Logger log = LoggerFactory.getLogger(GatedPrimary.class);
 
     private static final long PAUSE = TimeUnit.MILLISECONDS.toNanos(5);
 
@@ -110,6 +114,7 @@ public final class GatedPrimary extends KnownPrimary {
             }
             former.remove(next);
             server = next;
+            log.debug("The database's primary is now {}", next.isEmpty() ? "unknown" : next);
         }
     }
 

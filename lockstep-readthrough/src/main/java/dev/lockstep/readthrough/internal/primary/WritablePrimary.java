@@ -4,9 +4,13 @@ import dev.lockstep.readthrough.internal.jdbc.Database;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The primary of caches that are soon equal. They have no gate, so they take any server that accepts writes. Galera has several. */
 public final class WritablePrimary extends KnownPrimary {
+
+    private static final Logger log = LoggerFactory.getLogger(WritablePrimary.class);
 
     private final Set<String> writable = ConcurrentHashMap.newKeySet();
     private boolean heardOfAny;
@@ -26,6 +30,7 @@ public final class WritablePrimary extends KnownPrimary {
         heardOfAny = true;
         if (onlyReads) {
             if (writable.remove(server)) {
+                log.debug("The database server {} has become read-only", server);
                 former.add(server);
                 changed();
             }
@@ -36,7 +41,9 @@ public final class WritablePrimary extends KnownPrimary {
             former.remove(server);
             changed(); // first, so that no other thread finds the server known and the count unchanged
         }
-        writable.add(server);
+        if (writable.add(server)) {
+            log.debug("The database server {} accepts writes", server);
+        }
         return new Origin(isSuccessor ? Origin.Kind.SUCCESSOR : Origin.Kind.PRIMARY, server);
     }
 

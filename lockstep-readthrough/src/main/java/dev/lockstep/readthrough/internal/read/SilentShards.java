@@ -6,9 +6,13 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The shards that have not answered in time. Reads skip them for a moment, and then one read tries again. */
 final class SilentShards {
+
+    private static final Logger log = LoggerFactory.getLogger(SilentShards.class);
 
     private static final long MOMENT = TimeUnit.MILLISECONDS.toNanos(200);
     private static final long LONG = TimeUnit.MILLISECONDS.toNanos(50);
@@ -37,11 +41,13 @@ final class SilentShards {
     /** Records the outcome of a command that was sent at {@code since}. */
     void heard(Statement statement, SeenEntry seen, long since) {
         if (!seen.history().isEmpty()) {
-            if (!until.isEmpty()) {
-                until.remove(statement.history());
+            if (!until.isEmpty() && until.remove(statement.history()) != null) {
+                log.debug("The Redis shard with replication ID {} answers again", statement.history());
             }
         } else if (clock.getAsLong() - since > LONG) {
-            until.put(statement.history(), clock.getAsLong() + MOMENT);
+            if (until.put(statement.history(), clock.getAsLong() + MOMENT) == null) {
+                log.debug("The Redis shard with replication ID {} timed out, so reads bypass it", statement.history());
+            }
         }
     }
 }

@@ -55,6 +55,7 @@ public abstract class CopyThread {
     private void run() {
         try {
             for (long pause = FIRST_PAUSE_MILLIS; !stopped; pause = Math.min(LAST_PAUSE_MILLIS, 2 * pause)) {
+                LOG.debug("{} starts a session", this);
                 long before = achieved();
                 try {
                     runSession();
@@ -78,6 +79,8 @@ public abstract class CopyThread {
                     : "";
             ended(new OperatorNeededException(subject + " cannot be copied any further: " + e + advice, e));
             throw e;
+        } finally {
+            LOG.debug("{} has ended, {}", this, stopped ? "on request" : "after a failure");
         }
     }
 

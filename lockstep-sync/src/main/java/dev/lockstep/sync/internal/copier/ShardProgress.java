@@ -6,9 +6,13 @@ import java.util.ArrayDeque;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The current progress of one source shard's copy. The copy's thread writes it, and any thread may read it. */
 public final class ShardProgress {
+
+    private static final Logger LOG = LoggerFactory.getLogger(ShardProgress.class);
 
     private static final long SAMPLE_EVERY = 50_000_000;
     private static final long MILLI = 1_000_000;
@@ -69,6 +73,7 @@ public final class ShardProgress {
             reportedEmptySource = false;
         }
         if (changed) {
+            LOG.debug("Shard {} enters phase {}", shard, next);
             events.send(listener -> listener.phase(shard, next));
         }
     }

@@ -16,9 +16,13 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Ends a copy by the steps that {@link CutOverDecision} chooses. Used for one cut-over. Confined to one thread. */
 final class CutOverRun implements Ending {
+
+    private static final Logger LOG = LoggerFactory.getLogger(CutOverRun.class);
 
     private static final long POLL_MILLIS = 1;
 
@@ -99,6 +103,7 @@ final class CutOverRun implements Ending {
     private CutOver takeSteps(Duration hold) throws InterruptedException {
         Step step = Step.COMPARE_EARLY;
         while (true) {
+            LOG.debug("The cut-over enters step {}", step);
             switch (step) {
                 case COMPARE_EARLY -> step = compareEarly();
                 case PAUSE -> step = pause();

@@ -102,11 +102,13 @@ public final class RunningCopy implements AutoCloseable {
             Deque<Runnable> closers)
             throws InterruptedException {
         this.closers = closers;
+        LOG.debug("Connecting to the source and the target");
         NetworkThreads threads = opened(NetworkThreads.start(), NetworkThreads::close);
         this.source = opened(Waiting.open(from, threads, "source"), ServerAccess::close);
         this.abandonment = opened(AbandonmentWatcher.start(source, "sync", clock), AbandonmentWatcher::close);
         ServerAccess target = opened(Waiting.open(to, threads, "target"), ServerAccess::close);
         this.events = new CopyEvents(options.listener);
+        LOG.debug("Running the preflight checks, and acquiring the lease of the target");
         CopyStart.Begun begun = new CopyStart(
                         source,
                         target,
@@ -128,6 +130,7 @@ public final class RunningCopy implements AutoCloseable {
                     context.options().member);
             return new IdleCopier();
         }
+        LOG.debug("Starting to copy {}", way.isKeywise() ? "key by key" : "by PSYNC");
         if (way.isKeywise()) {
             KeywiseCopier keywise = new KeywiseCopier(
                     source,

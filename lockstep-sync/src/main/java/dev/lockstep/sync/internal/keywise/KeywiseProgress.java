@@ -15,9 +15,13 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The progress of a copy key by key, for each shard of the source. Thread-safe. */
 final class KeywiseProgress {
+
+    private static final Logger LOG = LoggerFactory.getLogger(KeywiseProgress.class);
 
     /* The lag is computed for each reader from the marks, which the feeds go on setting while the workers wait for a server. All
      * shards show the same phase and lag: those of the worker that is farthest behind. */
@@ -134,6 +138,9 @@ final class KeywiseProgress {
 
         /** @param seesAll whether the worker gets in step without a round */
         void detects(ChangeDetection.Kind kind, boolean seesAll) {
+            if (kind != detection) {
+                LOG.debug("Worker {} detects changed keys by {}", parts.indexOf(this), kind);
+            }
             detection = kind;
             seesAllChanges = seesAll;
         }

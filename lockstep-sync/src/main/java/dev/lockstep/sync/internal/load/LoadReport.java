@@ -8,9 +8,13 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Tells a {@link LoadListener} of the progress and the warnings of a load. Confined to one thread, except for {@link #warn}. */
 final class LoadReport {
+
+    private static final Logger LOG = LoggerFactory.getLogger(LoadReport.class);
 
     private static final long REPORT_EVERY_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
     /** The texts of failed scripts could be endless. */
@@ -39,6 +43,7 @@ final class LoadReport {
 
     void begin(LoadListener.Phase next, long bytes) {
         owner = Thread.currentThread();
+        LOG.debug("The load enters phase {}, with {} bytes to read", next, bytes);
         phase = next;
         total = bytes;
         done = 0;

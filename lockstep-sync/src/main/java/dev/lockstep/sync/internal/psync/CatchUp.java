@@ -86,7 +86,7 @@ final class CatchUp implements StreamCopy.Inspector {
     private void fallBehind(boolean nothingHasGrace) {
         planner.delayExpiry(true);
         possiblyExpired = new PossiblyExpiredKeys(session.primaries(), doubts, context, nothingHasGrace);
-        stage = Stage.DELAYING;
+        transitionTo(Stage.DELAYING);
         pages = null;
         goalOffset = Long.MAX_VALUE;
         nextAskAt = context.now();
@@ -137,7 +137,7 @@ final class CatchUp implements StreamCopy.Inspector {
         } else if (step == Step.RESTORE_TIMES) {
             planner.delayExpiry(false);
             pages = pages();
-            stage = Stage.RESTORING;
+            transitionTo(Stage.RESTORING);
             restoringSince = context.now();
         }
         if (pages != null) {
@@ -154,7 +154,7 @@ final class CatchUp implements StreamCopy.Inspector {
                 pages = null;
                 expiring.close();
                 othersHaveGrace = false;
-                stage = Stage.REPAIRING;
+                transitionTo(Stage.REPAIRING);
             }
         }
     }
@@ -163,7 +163,7 @@ final class CatchUp implements StreamCopy.Inspector {
     void restoreTimesAgain() {
         othersHaveGrace = true;
         expiring.close();
-        stage = Stage.DELAYING;
+        transitionTo(Stage.DELAYING);
         pages = null;
     }
 
@@ -257,6 +257,13 @@ final class CatchUp implements StreamCopy.Inspector {
         if (recordWriter.phase() != ShardRecord.Phase.LIVE) {
             recordWriter.become(ShardRecord.Phase.LIVE);
         }
-        stage = Stage.LIVE;
+        transitionTo(Stage.LIVE);
+    }
+
+    private void transitionTo(Stage next) {
+        if (next != stage) {
+            LOG.debug("Source shard {} changes its catch-up stage from {} to {}", session.shardNumber(), stage, next);
+        }
+        stage = next;
     }
 }

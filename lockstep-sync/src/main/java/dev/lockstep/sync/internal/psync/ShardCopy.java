@@ -87,6 +87,10 @@ final class ShardCopy extends CopyThread {
 
         @Override
         public void stalled(String why) {
+            if (!why.equals(stall)) {
+                LOG.debug(
+                        "Source shard {} is {}", shardNumber, why.isEmpty() ? "no longer stalled" : "stalled: " + why);
+            }
             stall = why;
         }
     };
@@ -267,6 +271,13 @@ final class ShardCopy extends CopyThread {
                 stored,
                 applied.values().stream().mapToLong(Long::longValue).max().orElse(-1));
         Generation generation = resumed.generation();
+        LOG.debug(
+                "Source shard {} ({}) resumes with {}: phase in the target {}, spool {}",
+                shardNumber,
+                shard,
+                resumed.how(),
+                stored == null ? "none" : stored.phase(),
+                generation);
         try (ShardFullCopy full = new ShardFullCopy(session, generation)) {
             if (resumed.how().startsOver()) {
                 if (takeover != null) {
@@ -310,7 +321,9 @@ final class ShardCopy extends CopyThread {
             throws RetryLaterException, InterruptedException {
         abandonment.checkNotAbandoned(); // the snapshot may follow a flush
         SnapshotChecks checks = new SnapshotChecks(session, generation, barrier);
+        LOG.debug("Source shard {} checks its snapshot", shardNumber);
         checks.run(stored);
+        LOG.debug("Source shard {} waits until the snapshots of all shards are checked", shardNumber);
         try {
             checks.awaitOtherShards(why -> awaiting = why);
         } finally {

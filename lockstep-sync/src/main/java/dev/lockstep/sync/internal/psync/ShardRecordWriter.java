@@ -6,9 +6,13 @@ import dev.lockstep.topology.SlotRange;
 import java.util.BitSet;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Writes the target's record of one source shard during one session. Confined to one thread. */
 final class ShardRecordWriter {
+
+    private static final Logger LOG = LoggerFactory.getLogger(ShardRecordWriter.class);
 
     private final CopySession session;
     private @Nullable ShardRecord record;
@@ -62,6 +66,8 @@ final class ShardRecordWriter {
 
     /** Records a phase as {@link #writeSafely} does. */
     void become(ShardRecord.Phase phase) throws RetryLaterException, InterruptedException {
+        LOG.debug(
+                "Source shard {} records phase {}, and waits for the target's replicas", session.shardNumber(), phase);
         writeSafely(record().in(phase));
     }
 }

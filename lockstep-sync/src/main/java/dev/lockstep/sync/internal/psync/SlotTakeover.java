@@ -11,12 +11,16 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Takes over the slots that move to one source shard, once all earlier commands on them are applied. See {@link Custody}. Confined
  * to one thread.
  */
 final class SlotTakeover {
+
+    private static final Logger LOG = LoggerFactory.getLogger(SlotTakeover.class);
 
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
     private static final long RECHECK_NANOS = TimeUnit.SECONDS.toNanos(5);
@@ -153,6 +157,10 @@ final class SlotTakeover {
             while (!custody.await(shardNumber, offsets, clock, POLL_NANOS)) {
                 copy.check();
                 if (clock.getAsLong() - since > RECHECK_NANOS) {
+                    LOG.debug(
+                            "Source shard {} waits to take over slots until other shards reach the offsets {}",
+                            shardNumber,
+                            offsets);
                     checkHistories(views);
                     since = clock.getAsLong();
                 }

@@ -227,6 +227,8 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         } else if (leaveIfKeysMayDiffer()) {
             return;
         }
+        // Without the command, whose name is a secret if the server has renamed it.
+        LOG.debug("Waiting for {} to answer PSYNC", node);
         link().stream(command, this::received);
     }
 
@@ -273,6 +275,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         copying = true;
         Generation begun = spool.beginCopy(history, offset);
         generation = begun;
+        LOG.debug("Full resynchronization from {}, waiting for its snapshot: {}", node, why);
         owner.setState(new SourceState.Copying());
         listener.copyBegan(begun, before, node, why);
     }
@@ -291,6 +294,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
 
     @Override
     public void snapshotBegins(long length) throws IOException {
+        LOG.debug("Receiving the snapshot of {}", node);
         if (length >= 0) {
             snapshot().expect(length);
         }
@@ -333,6 +337,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         streaming = true;
         owner.nodes().avoidNone();
         link().pace();
+        LOG.debug("Receiving the replication stream of {} from offset {}", node, current.end());
         owner.setState(new SourceState.Streaming(current));
         acknowledgeRepeatedly(FIRST_ACKNOWLEDGEMENTS);
     }

@@ -17,6 +17,8 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Receives one source shard: connects as a replica to one of its nodes at a time, and writes all that the node sends to a
@@ -25,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Everything runs on one event loop, which must not be shared with slow work.
  */
 public final class PsyncSource implements AutoCloseable {
+
+    private static final Logger LOG = LoggerFactory.getLogger(PsyncSource.class);
+
     /* Received bytes are written to the spool before more are read, so the server's output buffer holds only what is in transit. If
      * the spool is full, the connection is closed: see Spool. A snapshot that does not fit stops the source for good, because each
      * attempt costs the server a fork. */
@@ -162,6 +167,7 @@ public final class PsyncSource implements AutoCloseable {
 
     /** No node accepted the connection; another attempt follows. */
     void refused(String why) {
+        LOG.debug("No replication link, retrying: {}", why);
         disconnect(why);
         connectLater();
         listener.refused(why);
@@ -175,6 +181,7 @@ public final class PsyncSource implements AutoCloseable {
 
     /** The connection ended after it was accepted; another attempt follows. */
     void lost(String why) {
+        LOG.debug("Replication link lost, reconnecting: {}", why);
         disconnect(why);
         connectLater();
         listener.disconnected(why);
@@ -187,6 +194,7 @@ public final class PsyncSource implements AutoCloseable {
         }
         disconnect(why);
         state = new SourceState.Stopped(why);
+        LOG.debug("Replication stopped: {}", why);
         listener.stopped(why);
     }
 
@@ -215,6 +223,7 @@ public final class PsyncSource implements AutoCloseable {
             refused("no node of the shard is known to be reachable");
             return;
         }
+        LOG.debug("Opening a replication link to {}", node);
         PsyncConnection next = new PsyncConnection(node, loop, spool, settings, listener, this);
         connection = next;
         opener.open(loop, node, settings.name(), next).whenComplete((link, failure) -> {
@@ -240,6 +249,7 @@ public final class PsyncSource implements AutoCloseable {
     void pause(String why, boolean full) {
         disconnect(why);
         state = new SourceState.Waiting();
+        LOG.debug("Replication paused: {}", why);
         if (full) {
             loop.schedule(this::connectIfRoom, settings.acknowledge().toNanos(), TimeUnit.NANOSECONDS);
         } else {
