@@ -621,6 +621,40 @@
       </build>
     </profile>
     <profile>
+      <!-- Writes each module's target/site/jacoco. The agent is prepended to the property argLine, so -DargLine turns it off. -->
+      <id>coverage</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.jacoco</groupId>
+            <artifactId>jacoco-maven-plugin</artifactId>
+            <version>0.8.14</version>
+            <executions>
+              <execution>
+                <id>coverage-agent</id>
+                <goals>
+                  <goal>prepare-agent</goal>
+                </goals>
+                <configuration>
+                  <includes>
+                    <include>dev.lockstep.*</include>
+                  </includes>
+                </configuration>
+              </execution>
+              <execution>
+                <id>coverage-report</id>
+                <!-- Before verify, so that a failed integration test still leaves a report. -->
+                <phase>post-integration-test</phase>
+                <goals>
+                  <goal>report</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
       <id>long-tests</id>
       <properties>
         <tests.only>long</tests.only>
