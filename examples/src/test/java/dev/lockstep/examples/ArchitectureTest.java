@@ -86,7 +86,7 @@ class ArchitectureTest {
     private static final String SYNC_ROOMS =
             "No other module names `dev.lockstep.sync.internal`. Each of its packages uses only"
                     + " itself and those named after it: `copy`, `preflight`, `psync`, `keywise`, `load`, `backup`, `copier`, `memory`, `apply`, `archive`,"
-                    + " `file`, `source`, `outlet`, `spool`, `server`, `command`, `rdb`, `key`, `trouble`.";
+                    + " `file`, `source`, `sink`, `spool`, `server`, `command`, `rdb`, `key`, `failure`.";
     private static final String SYNC_JOBS =
             "The jobs of `sync` do not name each other: `preflight`, `psync`, `keywise`, `load`, `backup`.";
     private static final DescribedPredicate<JavaClass> SYNC_WORDS = wordsOf("dev.lockstep.sync");

@@ -2,7 +2,7 @@ package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.StaleNote;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;

@@ -4,7 +4,7 @@ import dev.lockstep.sync.internal.copy.Order;
 import dev.lockstep.sync.internal.copy.OrderSender;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import java.time.Duration;

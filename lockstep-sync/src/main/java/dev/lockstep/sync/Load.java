@@ -3,7 +3,7 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.internal.load.LoadOptions;
 import dev.lockstep.sync.internal.load.LoadRun;
 import dev.lockstep.sync.internal.load.LoadSource;
-import dev.lockstep.sync.internal.outlet.CopyOptions;
+import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.util.List;

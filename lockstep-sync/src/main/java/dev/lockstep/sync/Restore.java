@@ -4,7 +4,7 @@ import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.MomentChoice;
 import dev.lockstep.sync.internal.archive.RestorePoint;
 import dev.lockstep.sync.internal.load.RestoreSource;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.SlotRange;
 import java.nio.file.Path;

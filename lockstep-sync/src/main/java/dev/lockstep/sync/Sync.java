@@ -4,7 +4,7 @@ import dev.lockstep.sync.internal.copy.RunningCopy;
 import dev.lockstep.sync.internal.preflight.DryRun;
 import dev.lockstep.sync.internal.preflight.Waiting;
 import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;

@@ -1,8 +1,8 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.sync.internal.trouble.SourceLostDataException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.failure.SourceLostDataException;
 import org.jspecify.annotations.Nullable;
 
 /** A copy or a comparison cannot continue. The message says what was seen, what was expected and what to do next. */

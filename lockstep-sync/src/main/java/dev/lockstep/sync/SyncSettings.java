@@ -4,7 +4,7 @@ import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyMap;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.outlet.CopyOptions;
+import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;

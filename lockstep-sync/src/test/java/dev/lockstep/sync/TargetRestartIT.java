@@ -6,7 +6,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.sink.ShardRecord;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.awaitility.Awaitility;

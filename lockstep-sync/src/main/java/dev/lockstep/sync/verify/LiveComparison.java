@@ -2,11 +2,11 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.outlet.EarlyProof;
-import dev.lockstep.sync.internal.outlet.KeysToCopyAgain;
-import dev.lockstep.sync.internal.outlet.TouchedKeys;
+import dev.lockstep.sync.internal.sink.EarlyProof;
+import dev.lockstep.sync.internal.sink.KeysToCopyAgain;
+import dev.lockstep.sync.internal.sink.TouchedKeys;
 import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;

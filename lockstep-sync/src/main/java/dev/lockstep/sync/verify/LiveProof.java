@@ -2,12 +2,12 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.internal.outlet.EarlyProof;
-import dev.lockstep.sync.internal.outlet.KeysToCopyAgain;
-import dev.lockstep.sync.internal.outlet.TouchedKeys;
+import dev.lockstep.sync.internal.sink.EarlyProof;
+import dev.lockstep.sync.internal.sink.KeysToCopyAgain;
+import dev.lockstep.sync.internal.sink.TouchedKeys;
 import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import java.util.BitSet;
 import java.util.function.Consumer;

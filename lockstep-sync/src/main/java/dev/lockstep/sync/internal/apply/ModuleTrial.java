@@ -4,13 +4,13 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.outlet.SlotRouting;
-import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.sink.SlotRouting;
+import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.rdb.Conversion;
 import dev.lockstep.sync.internal.rdb.CutValue;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.apply;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Effect;
 import dev.lockstep.sync.internal.rdb.Conversion;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.io.IOException;
 
 /** Receives what a load would send, in place of the target. Slots, databases and names are the target's. */

@@ -4,8 +4,8 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.RespBytes;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.outlet.StuckKeys;
-import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.sink.StuckKeys;
+import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.rdb.RdbString;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.topology.internal.ErrorCode;

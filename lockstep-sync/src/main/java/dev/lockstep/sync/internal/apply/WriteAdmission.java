@@ -1,9 +1,9 @@
 package dev.lockstep.sync.internal.apply;
 
 import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.rdb.Conversion;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.io.IOException;
 
 /** Is asked before the writes of a snapshot, and ends the copy by throwing if a node has no memory for them. */

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.archive;
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.BackupState.Gap;
 import dev.lockstep.sync.internal.file.ServerFiles;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;

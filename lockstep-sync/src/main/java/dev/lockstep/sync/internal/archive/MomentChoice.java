@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.LossCandidate;
 import dev.lockstep.sync.internal.key.SlotSets;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.SlotRange;
 import java.io.IOException;
 import java.nio.file.Path;

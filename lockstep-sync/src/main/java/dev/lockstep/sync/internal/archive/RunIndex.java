@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.internal.file.Manifest;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.internal.file.DataFile;
 import dev.lockstep.sync.internal.file.Manifest;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;

@@ -4,7 +4,7 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.MomentLimits;
 import dev.lockstep.sync.internal.archive.MomentLog;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

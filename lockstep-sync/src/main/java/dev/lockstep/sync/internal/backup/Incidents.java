@@ -9,7 +9,7 @@ import dev.lockstep.sync.internal.archive.RecordedMoment;
 import dev.lockstep.sync.internal.archive.Retention;
 import dev.lockstep.sync.internal.archive.Run;
 import dev.lockstep.sync.internal.backup.LossDetector.Loss;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.backup;
 
-import dev.lockstep.sync.internal.outlet.CopyLiveness;
+import dev.lockstep.sync.internal.sink.CopyLiveness;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.source.SourceNodes;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Shard;
 import java.time.Duration;
 import java.time.Instant;

@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.backup;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 import java.util.Map;

@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.command;
 
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
-import dev.lockstep.sync.internal.trouble.StreamStopsException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.StreamStopsException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

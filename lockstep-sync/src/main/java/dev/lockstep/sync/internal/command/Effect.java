@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.command;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.SlotRange;
 import java.util.HashSet;
 import java.util.List;

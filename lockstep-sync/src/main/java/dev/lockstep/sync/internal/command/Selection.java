@@ -7,7 +7,7 @@ import dev.lockstep.sync.internal.key.KeyMap;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.key.Staging;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;

@@ -5,8 +5,8 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyMap;
 import dev.lockstep.sync.internal.key.KeyText;
-import dev.lockstep.sync.internal.trouble.DivergenceException;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.DivergenceException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import java.util.Arrays;
 
 /** Gives the commands of a unit the databases and the names that their keys have at the target. A pure function. */

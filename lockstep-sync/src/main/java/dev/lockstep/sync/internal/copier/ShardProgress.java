@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.copier;
 
 import dev.lockstep.sync.SyncProgress;
-import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.sink.ShardRecord;
 import java.util.ArrayDeque;
 import java.util.function.Function;
 import java.util.function.LongSupplier;

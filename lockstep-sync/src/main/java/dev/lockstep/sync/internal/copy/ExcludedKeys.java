@@ -3,12 +3,12 @@ package dev.lockstep.sync.internal.copy;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.SlotSets;
-import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.KeyWalk;
-import dev.lockstep.sync.internal.outlet.Sweep;
-import dev.lockstep.sync.internal.outlet.TargetNode;
-import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.KeyWalk;
+import dev.lockstep.sync.internal.sink.Sweep;
+import dev.lockstep.sync.internal.sink.TargetNode;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -5,7 +5,7 @@ import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copy.SourcePause.PausedAt;
-import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.verify.VerifyResult;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.copy;
 
 import dev.lockstep.sync.internal.key.KeyText;
-import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.TouchedKeys;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.TouchedKeys;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.file;
 
 import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.rdb.SnapshotBytes;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import java.io.BufferedInputStream;
 import java.io.EOFException;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.file;
 
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;

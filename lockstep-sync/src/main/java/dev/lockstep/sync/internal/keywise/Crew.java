@@ -1,12 +1,12 @@
 package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.apply.ValueWriter;
-import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.CopyNotes;
-import dev.lockstep.sync.internal.outlet.Evictions;
-import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.outlet.TargetStore;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.CopyNotes;
+import dev.lockstep.sync.internal.sink.Evictions;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetStore;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

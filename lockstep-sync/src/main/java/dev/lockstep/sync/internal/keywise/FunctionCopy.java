@@ -3,12 +3,12 @@ package dev.lockstep.sync.internal.keywise;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.SharedLibraries;
-import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.SharedLibraries;
+import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.internal.ErrorCode;
 import java.util.Arrays;
 import java.util.HashMap;

@@ -5,7 +5,7 @@ import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.copier.CopyEvents;
 import dev.lockstep.sync.internal.copier.ShardProgress;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.topology.SlotRange;

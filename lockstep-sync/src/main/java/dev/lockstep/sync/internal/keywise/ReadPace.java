@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.keywise;
 
-import dev.lockstep.sync.internal.outlet.Throttle;
+import dev.lockstep.sync.internal.sink.Throttle;
 import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.server.RateLimiter;
 import java.util.concurrent.TimeUnit;

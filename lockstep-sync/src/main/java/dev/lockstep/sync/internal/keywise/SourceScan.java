@@ -9,7 +9,7 @@ import dev.lockstep.sync.internal.keywise.SourcePrimaries.Question;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ScanPage;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;

@@ -4,12 +4,12 @@ import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.file.DataFile;
 import dev.lockstep.sync.internal.file.SoundFile;
-import dev.lockstep.sync.internal.trouble.DivergenceException;
-import dev.lockstep.sync.internal.trouble.KeyDiffersException;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.sync.internal.trouble.SlotsMovedException;
-import dev.lockstep.sync.internal.trouble.StreamStopsException;
+import dev.lockstep.sync.internal.failure.DivergenceException;
+import dev.lockstep.sync.internal.failure.KeyDiffersException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.failure.StreamStopsException;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 

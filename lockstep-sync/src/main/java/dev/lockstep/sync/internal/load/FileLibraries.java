@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.load;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
-import dev.lockstep.sync.internal.outlet.Libraries;
+import dev.lockstep.sync.internal.sink.Libraries;
 import dev.lockstep.sync.internal.rdb.LibraryPayload;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;

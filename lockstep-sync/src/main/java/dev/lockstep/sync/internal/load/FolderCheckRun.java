@@ -11,7 +11,7 @@ import dev.lockstep.sync.internal.file.Damage;
 import dev.lockstep.sync.internal.file.FileSearch;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.file.SoundData;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -10,7 +10,7 @@ import dev.lockstep.sync.internal.file.DataFile;
 import dev.lockstep.sync.internal.file.SoundData;
 import dev.lockstep.sync.internal.file.SoundFile;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.function.IntFunction;

@@ -5,7 +5,7 @@ import dev.lockstep.sync.LoadResult;
 import dev.lockstep.sync.internal.file.Damage;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.file.SoundData;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;

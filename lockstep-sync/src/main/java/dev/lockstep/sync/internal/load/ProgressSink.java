@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.load;
 
-import dev.lockstep.sync.internal.outlet.KeyWalk;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.sink.KeyWalk;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 
 /** Learns how far a load is, and ends it by throwing if it must not go on. */
 @FunctionalInterface

@@ -8,7 +8,7 @@ import dev.lockstep.sync.internal.archive.PlainFolder;
 import dev.lockstep.sync.internal.archive.RestorePoint;
 import dev.lockstep.sync.internal.archive.StaleNote;
 import dev.lockstep.sync.internal.file.ServerFiles;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;

@@ -4,7 +4,7 @@ import dev.lockstep.sync.internal.rdb.Conversion;
 import dev.lockstep.sync.internal.rdb.RdbType.Family;
 import dev.lockstep.sync.internal.rdb.ValueSize;
 import dev.lockstep.sync.internal.rdb.ValueSize.Text;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import io.netty.util.collection.IntObjectHashMap;
 import java.io.IOException;
 import java.nio.ByteBuffer;

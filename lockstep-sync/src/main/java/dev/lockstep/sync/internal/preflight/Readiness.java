@@ -5,7 +5,7 @@ import dev.lockstep.sync.internal.server.CommandTrial;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.internal.ErrorCode;
 
 /** Keeps a check from taking "not now" for an answer. */

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.preflight;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.outlet.CopyRecord;
+import dev.lockstep.sync.internal.sink.CopyRecord;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.preflight;
 
 import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.ProblemCause;

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.trouble.SlotsMovedException;
+import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.Arrays;
 import java.util.BitSet;

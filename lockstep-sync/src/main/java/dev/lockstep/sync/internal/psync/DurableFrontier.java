@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.outlet.ReplicaWait;
+import dev.lockstep.sync.internal.sink.ReplicaWait;
 import java.util.concurrent.TimeUnit;
 
 /** The offset up to which the target holds everything even after a failover. Confined to one thread. */

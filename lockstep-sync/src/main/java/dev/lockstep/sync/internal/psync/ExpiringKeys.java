@@ -5,7 +5,7 @@ import dev.lockstep.sync.internal.command.EffectDecision;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.spool.KeyList;
 import java.util.BitSet;
 import java.util.HashSet;

@@ -6,7 +6,7 @@ import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.source.AbandonmentWatcher;
 import dev.lockstep.sync.internal.spool.Generation;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Shard;
 import java.util.Set;

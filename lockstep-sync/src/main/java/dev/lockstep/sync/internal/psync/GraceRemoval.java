@@ -4,12 +4,12 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.outlet.Sweep;
-import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.sink.Sweep;
+import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.Collection;

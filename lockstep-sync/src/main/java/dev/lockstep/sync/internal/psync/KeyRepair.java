@@ -2,10 +2,10 @@ package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.apply.ValueWriter;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.TouchedKeys;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.TouchedKeys;
 import dev.lockstep.sync.internal.spool.Generation;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.BitSet;

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.sink.ShardRecord;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -4,7 +4,7 @@ import dev.lockstep.sync.internal.apply.Planner;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.spool.Generation;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.Objects;

@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.Member;
-import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;

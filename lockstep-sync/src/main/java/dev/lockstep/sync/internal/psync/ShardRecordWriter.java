@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.SlotRange;
 import java.util.BitSet;
 import java.util.Objects;

@@ -1,13 +1,13 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.outlet.TargetStore;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.sync.internal.trouble.SlotsMovedException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import java.util.List;

@@ -2,8 +2,8 @@ package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.sync.internal.trouble.SlotsMovedException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;

@@ -6,7 +6,7 @@ import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.outlet.TouchedKeys;
+import dev.lockstep.sync.internal.sink.TouchedKeys;
 import java.util.List;
 
 /** Reports to {@link TouchedKeys} which of the selected keys a unit may have changed at the source. Thread-safe. */

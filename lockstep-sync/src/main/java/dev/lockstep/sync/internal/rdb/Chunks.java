@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.rdb;
 
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 
 /** Receives a payload piece by piece. */
 public interface Chunks {

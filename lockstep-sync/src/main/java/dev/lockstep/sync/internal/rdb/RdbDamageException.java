@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.rdb;
 
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 
 /** A snapshot has bytes that no server writes, or ends too early. {@link RdbSplitter} adds the key to the message. */
 public final class RdbDamageException extends RuntimeException {

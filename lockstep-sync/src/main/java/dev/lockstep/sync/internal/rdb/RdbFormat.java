@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.rdb;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.lockstep.sync.internal.key.KeyText;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.internal.ServerVersion;
 import org.jspecify.annotations.Nullable;
 

@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.rdb;
 
 import dev.lockstep.sync.internal.key.KeyText;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
-import dev.lockstep.sync.internal.trouble.SlotsMovedException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.rdb;
 
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;

@@ -2,8 +2,8 @@ package dev.lockstep.sync.internal.rdb;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;

@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.rdb;
 
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.server;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.internal.ServerVersion;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.server;
 
-import dev.lockstep.sync.internal.trouble.ErrorReplyException;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.ErrorReplyException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.server;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.NodeAddress;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

@@ -2,8 +2,8 @@ package dev.lockstep.sync.internal.server;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.RespBytes;
-import dev.lockstep.sync.internal.trouble.ErrorReplyException;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.ErrorReplyException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Keyspace;
 import io.netty.buffer.ByteBuf;

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.server;
 
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.NodeLine;
 import java.util.BitSet;

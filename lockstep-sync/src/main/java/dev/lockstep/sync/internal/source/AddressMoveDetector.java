@@ -2,8 +2,8 @@ package dev.lockstep.sync.internal.source;
 
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.source.AbandonmentPolicy.Activity;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.internal.InfoText;
 import java.util.Optional;

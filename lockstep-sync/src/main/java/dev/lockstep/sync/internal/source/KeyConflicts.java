@@ -9,7 +9,7 @@ import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ScanPage;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.internal.Keyspace;
 import java.util.ArrayList;
 import java.util.Comparator;

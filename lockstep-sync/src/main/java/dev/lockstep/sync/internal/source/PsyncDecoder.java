@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.source;
 
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;

@@ -5,7 +5,7 @@ import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.server.CommandStats;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.ServerVersion;
 import java.util.Arrays;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.sync.FileCheck;
 import dev.lockstep.sync.LoadListener;
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.SlotRange;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -7,7 +7,7 @@ import dev.lockstep.sync.internal.file.SoundData;
 import dev.lockstep.sync.internal.file.SoundFile;
 import dev.lockstep.sync.internal.rdb.SnapshotBytes;
 import dev.lockstep.sync.internal.spool.StreamStart;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.SlotRange;
 import java.io.IOException;

@@ -15,7 +15,7 @@ import dev.lockstep.sync.SyncSettings;
 import dev.lockstep.sync.Way;
 import dev.lockstep.sync.internal.copy.RunningCopy;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.outlet.CopyOptions;
+import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.SyncListener;
 import dev.lockstep.sync.SyncProgress;
-import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;

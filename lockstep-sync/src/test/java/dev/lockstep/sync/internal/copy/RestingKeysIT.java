@@ -6,7 +6,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.keywise.KeywiseCopier;
-import dev.lockstep.sync.internal.outlet.CopyOptions;
+import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.topology.Deployment;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;

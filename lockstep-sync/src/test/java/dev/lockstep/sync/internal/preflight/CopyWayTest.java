@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.preflight;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.Way;
-import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.source.PsyncOffer;
 import java.util.List;
 import java.util.stream.Stream;

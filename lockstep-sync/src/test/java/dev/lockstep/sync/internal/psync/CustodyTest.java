@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.psync;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.lockstep.sync.internal.trouble.SlotsMovedException;
+import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import java.util.BitSet;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;

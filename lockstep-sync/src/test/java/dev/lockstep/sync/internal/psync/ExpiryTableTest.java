@@ -4,7 +4,7 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.internal.key.SipHash;
-import dev.lockstep.sync.internal.outlet.ExpiryGrace;
+import dev.lockstep.sync.internal.sink.ExpiryGrace;
 import java.nio.ByteBuffer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;

@@ -7,7 +7,7 @@ import static dev.lockstep.sync.internal.psync.ResumeDecision.START_OVER;
 import static dev.lockstep.sync.internal.psync.ResumeDecision.TAKE_THE_REST;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.psync.ResumeDecision.Arrived;
 import java.util.List;
 import org.junit.jupiter.api.Test;

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.psync;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.Member;
-import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;

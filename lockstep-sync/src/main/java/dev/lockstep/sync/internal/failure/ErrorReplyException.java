@@ -1,0 +1,17 @@
+package dev.lockstep.sync.internal.failure;
+
+/** A server has answered with an error that a retry would get again. */
+public final class ErrorReplyException extends OperatorNeededException {
+
+    private final String error;
+
+    /** @param error the server's own words */
+    public ErrorReplyException(String message, String error) {
+        super(message);
+        this.error = error;
+    }
+
+    public String error() {
+        return error;
+    }
+}

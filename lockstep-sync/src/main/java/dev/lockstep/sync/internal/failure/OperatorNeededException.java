@@ -1,0 +1,46 @@
+package dev.lockstep.sync.internal.failure;
+
+import dev.lockstep.sync.SyncException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Ends a copy until an operator has removed the cause. The message says what was seen, what was expected and what to do next. Users
+ * see it as a {@code SyncException}.
+ */
+public sealed class OperatorNeededException extends RuntimeException
+        permits ErrorReplyException, SourceLostDataException, StreamStopsException {
+
+    private final String reason;
+
+    public OperatorNeededException(String message) {
+        this(message, null);
+    }
+
+    public OperatorNeededException(String message, @Nullable Throwable cause) {
+        this(message, message, cause);
+    }
+
+    /** @param reason see {@link #reason} */
+    public OperatorNeededException(String message, String reason, @Nullable Throwable cause) {
+        super(message, cause);
+        this.reason = reason;
+    }
+
+    /** The message for a load of files: without the offset in a source's stream, and without advice for a running source. */
+    public String reason() {
+        return reason;
+    }
+
+    /** This failure as the API throws it. */
+    public SyncException forUser() {
+        SyncException forUser = new SyncException(
+                String.valueOf(getMessage()), this instanceof SourceLostDataException ? this : getCause());
+        forUser.setStackTrace(getStackTrace());
+        return forUser;
+    }
+
+    /** Any failure as the API throws it. */
+    public static RuntimeException forUser(RuntimeException failure) {
+        return failure instanceof OperatorNeededException internal ? internal.forUser() : failure;
+    }
+}

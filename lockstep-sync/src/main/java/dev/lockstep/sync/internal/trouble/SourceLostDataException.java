@@ -1,9 +1,0 @@
-package dev.lockstep.sync.internal.trouble;
-
-/** Ends a copy whose source has lost its data, because the target may hold the last copy of that data. */
-public final class SourceLostDataException extends OperatorNeededException {
-
-    public SourceLostDataException(String message) {
-        super(message);
-    }
-}

@@ -1,0 +1,20 @@
+package dev.lockstep.sync.internal.failure;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.sync.SyncException;
+import org.junit.jupiter.api.Test;
+
+/** Failures as the API throws them. */
+class OperatorNeededExceptionTest {
+
+    @Test
+    void aLossOfDataIsAFlagAndNoCause() {
+        SyncException loss = new SourceLostDataException("lost").forUser();
+        assertThat(loss).hasMessage("lost").hasNoCause();
+        assertThat(loss.sourceLostData()).isTrue();
+        assertThat(new SyncException("lost", loss).sourceLostData()).isTrue();
+        assertThat(new OperatorNeededException("other").forUser().sourceLostData())
+                .isFalse();
+    }
+}

@@ -1,0 +1,113 @@
+package dev.lockstep.sync.internal.sink;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.key.Glob;
+import dev.lockstep.sync.internal.key.KeyFilter;
+import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.topology.Deployment;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class CopyRecordTest {
+
+    private static final String SHARD_RECORD = "generation=7 phase=LIVE history=" + "a".repeat(40)
+            + " offset=10 database=0 mark=0 mends=0 snapshot=1f slots=0-16383";
+
+    private static Reply hash(String... words) {
+        return new Reply.Many(Arrays.stream(words)
+                .<Reply>map(word -> new Reply.Bulk(word.getBytes(StandardCharsets.UTF_8)))
+                .toList());
+    }
+
+    @Test
+    void whatTheFirstFormatLacksIsNotKnown() {
+        CopyRecord stored = CopyRecord.of(hash("selection", "everything", "1", SHARD_RECORD), OwnKeys.UNNAMED);
+        assertThat(stored.isBegun()).isTrue();
+        assertThat(CopyRecord.of(hash("selection", "everything"), OwnKeys.UNNAMED)
+                        .isBegun())
+                .as("it may have brought something before all shards were forgotten")
+                .isTrue();
+        assertThat(CopyRecord.of(hash("selection", "everything", "format", "2"), OwnKeys.UNNAMED)
+                        .isBegun())
+                .isFalse();
+        assertThat(stored.source()).isNull();
+        assertThat(stored.shards()).hasSize(1);
+        assertThat(stored.continues(Set.of("a".repeat(40)))).isTrue();
+        assertThat(CopyRecord.of(hash(), OwnKeys.UNNAMED)).isEqualTo(CopyRecord.NOTHING);
+    }
+
+    @Test
+    void aLaterFormatIsRefusedAndSaysSo() {
+        assertThatThrownBy(() -> CopyRecord.of(hash("format", "4", "1", "who knows"), OwnKeys.UNNAMED))
+                .isInstanceOf(OperatorNeededException.class)
+                .hasMessageContaining("have format 4; this version knows up to 3");
+        assertThatThrownBy(() -> CopyRecord.of(hash("source", "nonsense"), OwnKeys.UNNAMED))
+                .isInstanceOf(OperatorNeededException.class)
+                .hasMessageContaining("source=\"nonsense\"");
+    }
+
+    @Test
+    void aDeploymentIsRecognisedWhileOneOfItsServersIsLeft() {
+        DeploymentIdentity group = new DeploymentIdentity(
+                Deployment.Mode.SENTINEL, "my master,1", Set.of("10.0.0.1:6379", "10.0.0.2:6379"));
+        assertThat(DeploymentIdentity.parse(group.toString())).isEqualTo(group);
+        assertThat(group.isSame(new DeploymentIdentity(
+                        Deployment.Mode.SENTINEL, "my master,1", Set.of("10.0.0.2:6379", "10.0.0.3:6379"))))
+                .isTrue();
+        assertThat(group.isSame(new DeploymentIdentity(Deployment.Mode.STANDALONE, "", Set.of("10.0.0.1:6379"))))
+                .as("one of its servers, asked directly")
+                .isTrue();
+        assertThat(group.isSame(new DeploymentIdentity(Deployment.Mode.SENTINEL, "other", Set.of("10.0.0.1:6379"))))
+                .isFalse();
+        assertThat(group.isSame(
+                        new DeploymentIdentity(Deployment.Mode.SENTINEL, "my master,1", Set.of("10.0.0.9:6379"))))
+                .isFalse();
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "a:* |     | b:* |     | false",
+                "a:* |     | a:b* |    | true",
+                "a:* |     |     | a:* | false",
+                "a:* |     |     | a:b* | true",
+                "    | b:* | b:c* |    | false",
+                "    | b:* |     |     | true",
+                "*x  |     | *y  |     | true",
+            })
+    void selectionsThatShareNoKeyAreRecognised(
+            String include, String exclude, String other, String without, boolean share) {
+        Selection one = new Selection(Set.of(), new KeyFilter(globs(include), globs(exclude)));
+        Selection two = new Selection(Set.of(), new KeyFilter(globs(other), globs(without)));
+        assertThat(one.mayShareKeys(two)).isEqualTo(share);
+        assertThat(two.mayShareKeys(one)).isEqualTo(share);
+        assertThat(new Selection(Set.of(1), one.keys()).mayShareKeys(new Selection(Set.of(2), two.keys())))
+                .isFalse();
+    }
+
+    private static List<Glob> globs(String pattern) {
+        return pattern == null ? List.of() : List.of(new Glob(pattern));
+    }
+
+    @Test
+    void aSelectionIsReadAsItWasWritten() {
+        Selection some = new Selection(
+                Set.of(0, 3),
+                new KeyFilter(globs("k\u00e9y, %'\\*:*"), List.of(new Glob("\\xac\\xed*"), new Glob("b"))));
+        assertThat(Selection.parse(some.toString())).hasToString(some.toString());
+        assertThat(Selection.parse(some.toString()).keys().include().get(0).bytes())
+                .isEqualTo(some.keys().include().get(0).bytes());
+        assertThat(Selection.parse("everything")).isSameAs(Selection.ALL);
+    }
+}

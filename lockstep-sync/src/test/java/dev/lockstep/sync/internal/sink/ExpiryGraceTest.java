@@ -1,0 +1,17 @@
+package dev.lockstep.sync.internal.sink;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import org.junit.jupiter.api.Test;
+
+class ExpiryGraceTest {
+
+    @Test
+    void graceIsTakenBack() {
+        assertThat(ExpiryGrace.trueTime(ExpiryGrace.graced(1_800_000_000_000L))).isEqualTo(1_800_000_000_000L);
+        assertThat(ExpiryGrace.trueTime(1_800_000_000_000L)).isEqualTo(1_800_000_000_000L);
+        assertThatThrownBy(() -> ExpiryGrace.graced(ExpiryGrace.GRACE)).isInstanceOf(OperatorNeededException.class);
+    }
+}
